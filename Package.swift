@@ -94,7 +94,8 @@ let primitives = join(
 
 // What a node with NPUs is, and what the logs of its engines say.
 let ascend = join(
-    module("Ascend", in: "Ascend", ["Base", "COpenSSL"], testExclude: ["Fixtures"]),
+    module(
+        "Ascend", in: "Ascend", ["Base", "COpenSSL"], embedsFiles: true, testExclude: ["Fixtures"]),
     module(
         "Diagnosis", in: "Ascend", ["Base", "YAML"],
         embedsFiles: true,

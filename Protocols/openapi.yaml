@@ -429,7 +429,7 @@ components:
 
   schemas:
     Switch: {type: integer, enum: [0, 1], default: 0}
-    Severity: {enum: [ok, info, unknown, warning, error]}
+    Severity: {enum: [ok, info, unknown, warning, risk, error]}
     Refusal:
       type: object
       required: [error, what_to_do, unknown_name]

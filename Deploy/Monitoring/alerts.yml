@@ -59,6 +59,14 @@ groups:
           summary: Group {{ $labels.group }} of cluster {{ $labels.cluster }} has failed {{ $value }} times in a row.
           description: Run `glm-agent why {{ $labels.group }}`. If it names a faulty node, drain that node.
 
+      - alert: GlmSpareUseless
+        expr: max by (cluster, member) (glm_agent_member_impaired{cordoned="false"} and on (instance) glm_agent_quorum == 1)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: No group of cluster {{ $labels.cluster }} can move to {{ $labels.member }}.
+          description: Run `glm-agent status` for the finding, and for what the loss of a node would cost now.
+
       - alert: GlmDieUnhealthy
         expr: max by (cluster, node) (glm_agent_unhealthy_dies) > 0
         for: 5m

@@ -93,7 +93,8 @@ public final class Agent {
             own: own, interface: interface, stateDirectory: directory, examiner: examiner,
             software: software, preflights: preflights, tuner: tuner, firewall: firewall,
             faults: FaultInjector(loop, on: own.node, shards: shards), notes: notes)
-        inventory = InventoryPublisher(driver, examiner, preflights)
+        inventory = InventoryPublisher(
+            driver, examiner, preflights, stateDirectory: configuration.stateDirectory)
         doctor = ClusterDoctor(driver)
         driver.onAction = { [weak self] in self?.perform($0) }
         driver.onIdle = { [weak self] in self?.afterSteps() }

@@ -83,6 +83,19 @@ struct Metrics {
                 Sample("", [("member", $0.node), ("cordoned", "\($0.cordon != nil)")], 1)
             }
         }
+        family("member_impaired", "gauge", "A useless spare, or a node with a serious chip fault.")
+        {
+            status.members.flatMap { member in
+                member.taints.filter { [.unfit, .fault].contains($0.cause) }.map {
+                    Sample(
+                        "",
+                        [
+                            ("member", member.node), ("cause", $0.cause.rawValue),
+                            ("cordoned", "\(member.cordon != nil)"),
+                        ], 1)
+                }
+            }
+        }
         let own = status.members.first { $0.node == status.node }?.inventory
         if let own, own.dieCount != nil {
             gauge(

@@ -41,7 +41,7 @@ public struct ProblemsAnswer: Codable, Sendable {
             all.append(problem)
         }
         all += Problem.ofAgents(status.members)
-        all += status.members.compactMap(Problem.ofDies)
+        all += status.members.compactMap { Problem.ofTaints($0) ?? Problem.ofDies($0) }
         problems = all.filter { $0.severity == .error } + all.filter { $0.severity != .error }
     }
 }
@@ -135,10 +135,26 @@ extension Problem {
         }
     }
 
+    fileprivate static func ofTaints(_ member: ClusterStatus.Member) -> Problem? {
+        guard let taint = member.taints.first(where: { [.unfit, .fault].contains($0.cause) }) else {
+            return nil
+        }
+        let isFault = taint.cause == .fault
+        return Problem(
+            severity: isFault ? .error : .warning, nodes: [member.node],
+            dies: (member.inventory?.unhealthyDies ?? []).map(\.value),
+            title: isFault
+                ? "\(member.node) has a serious chip fault" : "The spare \(member.node) is useless",
+            sentences: [
+                "The node is avoided, because \(taint.why).",
+                "What to do: run `glm-agent doctor`, which shows the remedy. The taint ends with the finding.",
+            ])
+    }
+
     fileprivate static func ofDies(_ member: ClusterStatus.Member) -> Problem? {
         guard let dies = member.inventory?.unhealthyDies, !dies.isEmpty else { return nil }
         return Problem(
-            severity: .error, nodes: [member.node], dies: dies.map(\.value),
+            severity: .warning, nodes: [member.node], dies: dies.map(\.value),
             title: "\(member.node) has \(dies.count == 1 ? "an unhealthy die" : "unhealthy dies")",
             sentences: [
                 "npu-smi does not report the health OK for \(dies.shown).",

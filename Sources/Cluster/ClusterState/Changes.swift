@@ -16,6 +16,8 @@ extension ReplicatedState {
         orders += instance.restartOrder.map { [$0] } ?? []
         switch reason {
         case .deploymentChanged, .removed: orders.append(strategy)
+        case .drained(_, forFault: true) where orders.isEmpty:
+            orders = [Strategy(mayInterrupt: false)]
         case .preempted where instance.revision != revision: orders.append(strategy)
         default: break
         }
@@ -40,6 +42,9 @@ extension ReplicatedState {
             instance.role.isEngine || differs
         {
             return .drained(place)
+        }
+        if differs, let place = faultyRank(of: instance.assignment) {
+            return .drained(place, forFault: true)
         }
         if differs { return .planChanged }
         if instance.restartOrder != nil { return .restarted }

@@ -29,6 +29,9 @@ public struct GroupRecord: Hashable, Sendable {
     /// The other cluster from which this group last took over engines. The generation numbers continue from there.
     public var formerCluster: ClusterNumber?
 
+    /// The fingerprints of the errors that the doctor's checks found while the group served. They block no launch of it.
+    public var harmlessErrors: [String] = []
+
     public init(name: GroupName) {
         self.name = name
     }

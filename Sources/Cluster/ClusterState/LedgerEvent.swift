@@ -1,6 +1,7 @@
 // The events of the cluster. They are replicated, so every node shows the same history. An event holds the facts, and
 // Views/EventText.swift makes its sentence.
 
+public import Doctor
 public import Base
 public import Diagnosis
 public import Supervision
@@ -42,6 +43,8 @@ public struct LedgerEvent: Codable, Hashable, Sendable {
         case lost([NodeID])
         /// Nil if the cordon was removed.
         case cordoned(NodeID, Cordon?)
+        /// A spare has become useless, or a die has a serious fault.
+        case impaired(NodeID, Impairment)
         case added(ConfiguredNode)
         case removed(NodeID)
         case voterSet(NodeID, mayVote: Bool)
@@ -81,6 +84,8 @@ public struct LedgerEvent: Codable, Hashable, Sendable {
         case diagnosed
         /// The operator cordoned, drained or uncordoned a node.
         case cordoned, draining, uncordoned
+        /// A spare has become useless, or a die has a serious fault.
+        case impaired
         /// The operator changed the roster or the right to vote.
         case added, removed, promoted, demoted
         /// A majority was lost for good, and one node continued alone.
@@ -100,7 +105,7 @@ public struct LedgerEvent: Codable, Hashable, Sendable {
         var isFrequent: Bool {
             [
                 .elected, .joined, .lost, .ejected, .admitted, .notServing, .serving, .reduced,
-                .restored,
+                .restored, .impaired,
             ]
             .contains(self)
         }
@@ -137,6 +142,7 @@ public struct LedgerEvent: Codable, Hashable, Sendable {
         case .lost: .lost
         case .cordoned(_, nil): .uncordoned
         case .cordoned(_, let kind?): kind == .cordon ? .cordoned : .draining
+        case .impaired: .impaired
         case .added: .added
         case .removed: .removed
         case .voterSet(_, let mayVote): mayVote ? .promoted : .demoted
@@ -161,6 +167,7 @@ public struct LedgerEvent: Codable, Hashable, Sendable {
         case .diagnosed(_, _, let diagnosis): diagnosis.node
         case .joined(let nodes), .lost(let nodes): nodes.count == 1 ? nodes[0] : nil
         case .elected(let node, _, _), .cordoned(let node, _), .removed(let node),
+            .impaired(let node, _),
             .voterSet(let node, _), .recovered(let node), .invited(let node, _), .revoked(let node),
             .uninvited(let node):
             node

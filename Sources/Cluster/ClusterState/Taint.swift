@@ -1,6 +1,7 @@
 // Every reason to keep ranks away from a node is a taint, with one of the three effects of Kubernetes. An operator's taint
 // lasts until the operator removes it. A taint that rests on a suspicion only prefers other nodes, and it expires.
 
+public import Doctor
 public import Base
 public import Planning
 public import Supervision
@@ -29,8 +30,19 @@ public struct Taint: Codable, Hashable, Sendable {
         case losses(Int)
         /// The failures of this group point to it.
         case failures(of: GroupName)
-        /// The launch gate does not let this group start with it. It is a guess if the finding is between nodes.
-        case gate(of: GroupName, evidence: String, isGuess: Bool)
+        /// The launch gate has examined it for this group.
+        case gate(of: GroupName, evidence: String, GateResult)
+        /// Its last inventory shows this. The taint ends with the finding.
+        case impaired(Impairment)
+    }
+
+    public enum GateResult: String, Codable, Hashable, Sendable {
+        /// The group cannot start with it.
+        case error
+        /// The group cannot start, and the finding is between its nodes.
+        case guess
+        /// The start may fail.
+        case risk
     }
 
     public enum Effect: String, Codable, Hashable, Sendable, CaseIterable {
@@ -46,11 +58,13 @@ public struct Taint: Codable, Hashable, Sendable {
     public internal(set) var cause: Cause
     /// When it was set or renewed.
     public internal(set) var since: WallTime
-    /// Nil if it lasts until an operator removes it, or while its node is away.
+    /// Nil if it lasts until an operator removes it, while its node is away, or as long as its finding.
     public internal(set) var until: WallTime?
 
     public var effect: Effect {
-        guard case .order(let cordon, _) = cause else { return .preferNoSchedule }
+        guard case .order(let cordon, _) = cause else {
+            return impairment?.level == .fault ? .noExecute : .preferNoSchedule
+        }
         return cordon.isDraining ? .noExecute : .noSchedule
     }
 
@@ -61,14 +75,32 @@ public struct Taint: Codable, Hashable, Sendable {
         case .losses: "\(node) losses"
         case .failures(let group): "\(node) failures \(group)"
         case .gate(let group, _, _): "\(node) gate \(group)"
+        case .impaired: "\(node) impaired"
         }
     }
 
     /// Whether engines have failed or could not start on the node.
     public var isSuspicion: Bool {
         switch cause {
-        case .failures, .gate: true
-        case .order, .losses: false
+        case .failures: true
+        case .gate(_, _, let result): result != .risk
+        case .order, .losses, .impaired: false
+        }
+    }
+
+    public var impairment: Impairment? {
+        if case .impaired(let found) = cause { found } else { nil }
+    }
+
+    /// Whether a group had better borrow nodes, or fall back, than start on the node.
+    var isAvoided: Bool { isSuspicion || [.unfit, .fault].contains(impairment?.level) }
+
+    /// Whether a free node is better, and nothing more follows.
+    var isRisk: Bool {
+        if case .gate(_, _, .risk) = cause {
+            true
+        } else {
+            [.risk, .passingFault].contains(impairment?.level)
         }
     }
 
@@ -84,6 +116,18 @@ extension ReplicatedState {
     }
 
     public func cordon(of node: NodeID) -> Cordon? { order(for: node)?.cordon }
+
+    public func impairment(of node: NodeID) -> Impairment? {
+        taints.lazy.filter { $0.node == node }.compactMap(\.impairment).first
+    }
+
+    /// The first rank of a group whose node has a serious fault.
+    func faultyRank(of group: Assignment) -> RankPlace? {
+        guard !taints.isEmpty, group.role.isEngine else { return nil }
+        return group.nodes.firstIndex { impairment(of: $0)?.level == .fault }.map {
+            RankPlace(NodeRank($0), on: group.ranks[$0].node)
+        }
+    }
 
     func order(for node: NodeID) -> (cordon: Cordon, strategy: Strategy)? {
         for taint in taints where taint.node == node {
@@ -129,7 +173,8 @@ extension ReplicatedState {
         // A series of losses ends when the node has stayed for longer than the longest wait.
         let memory = timing.returnHold(afterLosses: .max)
         func isOver(_ taint: Taint) -> Bool {
-            !taint.isInForce(at: time, margin: taint.isSuspicion ? .zero : memory)
+            if case .losses = taint.cause { return !taint.isInForce(at: time, margin: memory) }
+            return !taint.isInForce(at: time)
         }
         if taints.contains(where: isOver) { taints.removeAll(where: isOver) }
     }

@@ -99,7 +99,7 @@ extension ShardLogFindings: CBORRecord {
 
 extension LeaderView: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(groups, reports, voters, settings, digest)
+        output.record(groups, reports, voters, settings, digest, lossCosts)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -107,6 +107,7 @@ extension LeaderView: CBORRecord {
             groups: fields.next(), reports: fields.next(), voters: fields.next(),
             settings: fields.next())
         digest = try fields.next()
+        lossCosts = try fields.next()
     }
 }
 

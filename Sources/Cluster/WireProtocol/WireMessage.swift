@@ -138,7 +138,7 @@ public struct SentInventory: Hashable, Sendable {
     public let node: NodeID
     /// By the node's own clock.
     public let time: WallTime
-    /// See Protocols/inventory.md.
+    /// A `NodeExamination` without ports. See Protocols/inventory.md.
     public let document: Document
 
     /// The maximum size of the document. A node with sixteen dies and a large model needs a tenth of it.
@@ -164,6 +164,8 @@ public struct LeaderView: Hashable, Sendable {
     public var settings: [FileSetting]
     /// The digest of the leader's store, so that a node notices if its own differs.
     public var digest: StateDigest?
+    /// What the loss of one node would cost. Empty while nothing serves, and while a group loads.
+    public var lossCosts: [LossCost] = []
 
     public init(
         groups: [GroupSummary], reports: [NodeReport], voters: Int, settings: [FileSetting] = []

@@ -113,7 +113,10 @@ struct Checker {
         }
         for (node, found) in answered {
             for trouble in found.troubles {
-                report(.error, node, trouble.evidence, remedy: trouble.remedy)
+                // The agent needs a repair, but it may still be able to launch.
+                report(
+                    cluster.isOneGroup ? .risk : .error, node, trouble.evidence,
+                    remedy: trouble.remedy)
             }
         }
         return names(cluster.nodes.map(\.node))

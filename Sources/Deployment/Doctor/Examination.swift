@@ -152,6 +152,8 @@ public struct NodeExamination: Codable, Hashable, Sendable {
     public var engine: ExaminedEngine?
     /// What the engine that the node runs, or may run, needs of the model. Nil without a plan.
     public var model: ModelOptions?
+    /// The directory of the weights that was examined. Nil without an agent.
+    public var modelPath: String?
     /// Nil unless an earlier inventory was used again.
     public var ageSeconds: Int?
     /// Nil if no address floats, and before a launch: engines can load while the address is corrected.

@@ -12,9 +12,11 @@ public enum Severity: String, Codable, Hashable, Comparable, Sendable, CaseItera
     case info
     /// The check could not get the information.
     case unknown
-    /// A risk for the future, or a loss of speed.
+    /// A danger for the future, or a loss of speed.
     case warning
-    /// A launch fails or hangs while this problem exists.
+    /// A launch may fail, but nothing proves that. Another node is preferred.
+    case risk
+    /// A launch fails, hangs or does damage. Protocols/supervision.md has the proof for each error.
     case error
 
     public static func < (left: Severity, right: Severity) -> Bool {

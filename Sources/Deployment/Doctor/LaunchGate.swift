@@ -10,13 +10,15 @@ public struct GateFinding: Codable, Hashable, Sendable {
     public enum Effect: String, Codable, Hashable, Sendable, CaseIterable {
         /// The finding prevents the launch.
         case blocks
-        /// The finding would prevent the launch, but the configuration accepts it.
+        /// The launch may fail, so another node is preferred.
+        case risk
+        /// The configuration says that the error or the risk is harmless.
         case accepted
         /// The check could not get the information.
         case unknown
     }
 
-    public let effect: Effect
+    public var effect: Effect
     public let check: Check
     /// Nil if the finding concerns the whole group.
     public let node: NodeID?
@@ -75,6 +77,20 @@ extension ClusterExamination {
 }
 
 extension [GateFinding] {
+    /// The errors and risks of one node, errors first. What all the nodes have says nothing against one of them, except a fault
+    /// of a die.
+    public func against(_ node: NodeID, among nodes: [NodeID]) -> [GateFinding] {
+        filter { finding in
+            guard finding.node == node, [.blocks, .risk].contains(finding.effect) else {
+                return false
+            }
+            return finding.check == .dies || nodes == [node]
+                || !nodes.allSatisfy { other in
+                    contains { $0.node == other && $0.evidence == finding.evidence }
+                }
+        }
+    }
+
     /// The finding because of which another node should replace this one of a group. Weights and software count only
     /// if they are not wrong on all nodes of the group.
     public func obstacle(of node: NodeID, among nodes: [NodeID]) -> GateFinding? {
@@ -96,10 +112,11 @@ extension DoctorReport {
     /// The findings that matter for a launch. Those that prevent it come first.
     public func gate(accepting accepted: [AcceptedFinding] = []) -> [GateFinding] {
         func effect(_ finding: Finding, _ die: DieID?) -> GateFinding.Effect? {
-            guard finding.severity == .error else {
+            guard finding.severity >= .risk else {
                 return finding.severity == .unknown ? .unknown : nil
             }
-            return accepted.contains { $0.covers(finding, die: die) } ? .accepted : .blocks
+            if accepted.contains(where: { $0.covers(finding, die: die) }) { return .accepted }
+            return finding.severity == .error ? .blocks : .risk
         }
         return GateFinding.Effect.allCases.flatMap { wanted in
             findings.compactMap { finding -> GateFinding? in

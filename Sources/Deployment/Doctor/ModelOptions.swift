@@ -12,6 +12,8 @@ public struct ModelOptions: Codable, Hashable, Sendable {
     var quantization: String?
     /// The dies that share one copy of the weights. Nil if they need not hold all of it.
     var dies: Int?
+    /// Nil if no command is known.
+    var diesOnNode: Int?
     var memoryFraction: Double?
     /// For all ranks of the node.
     var hostCacheGigabytes: Int?
@@ -22,6 +24,7 @@ public struct ModelOptions: Codable, Hashable, Sendable {
     public init(argv: [String], diesOnNode: Int) {
         let arguments = Argument.list(argv)
         func has(_ flags: String...) -> Bool { arguments.contains { flags.contains($0.flag) } }
+        self.diesOnNode = diesOnNode
         path = arguments.value(Flag.model)
         quantization = arguments.value(["--quantization"])
         memoryFraction = arguments.value(["--mem-fraction-static"]).flatMap { Double($0) }

@@ -24,7 +24,9 @@ public struct Candidate: Hashable, Sendable {
     public let address: String
     /// The super pod of the node. All nodes of a group must be in the same one. Nil if it is unknown.
     public let superPod: String?
-    public let eligibility: Eligibility
+    public private(set) var eligibility: Eligibility
+    /// Whether a free eligible node should take its ranks. Nothing else follows, unlike for an avoided node.
+    public var isSecondChoice = false
 
     public init(
         node: NodeID, address: String, superPod: String? = nil, eligibility: Eligibility = .eligible
@@ -37,7 +39,9 @@ public struct Candidate: Hashable, Sendable {
     var keepsRanks: Bool { eligibility == .eligible || eligibility == .ineligible }
     public var takesNewRanks: Bool { eligibility == .eligible || eligibility == .avoided }
     public func with(_ eligibility: Eligibility) -> Candidate {
-        Candidate(node: node, address: address, superPod: superPod, eligibility: eligibility)
+        var changed = self
+        changed.eligibility = eligibility
+        return changed
     }
 
     var rank: PlannedRank { PlannedRank(node: node, address: address) }

@@ -190,28 +190,39 @@ struct PlacementSearch {
     private func nodes(for group: Int, among pod: [Int], _ placement: Placement) -> [Int]? {
         var holders = placement.holders[group]
         let isNew = holders.allSatisfy { $0 == nil }
-        var (eligible, avoided) = (pod[...], pod[...])
-        func take(_ eligibility: Candidate.Eligibility, from rest: inout ArraySlice<Int>) -> Int? {
+        var (first, second, avoided) = (pod[...], pod[...], pod[...])
+        func take(
+            _ eligibility: Candidate.Eligibility, onlyFirstChoice: Bool = false,
+            from rest: inout ArraySlice<Int>
+        ) -> Int? {
             while let node = rest.popFirst() {
-                guard candidates[node].eligibility == eligibility, !holders.contains(node) else {
+                guard candidates[node].eligibility == eligibility,
+                    !(onlyFirstChoice && candidates[node].isSecondChoice), !holders.contains(node)
+                else {
                     continue
                 }
                 if fits(group, beside: placement.groups[node]) { return node }
             }
             return nil
         }
+        func takeFirstChoice() -> Int? { take(.eligible, onlyFirstChoice: true, from: &first) }
+        func takeEligible() -> Int? { takeFirstChoice() ?? take(.eligible, from: &second) }
         for case (let rank, let holder?) in holders.enumerated()
         where !candidates[holder].keepsRanks && !pod.contains(holder) {
             holders[rank] = nil
         }
         for rank in holders.indices where holders[rank] == nil {
-            guard let node = take(.eligible, from: &eligible) ?? take(.avoided, from: &avoided)
+            guard let node = takeEligible() ?? take(.avoided, from: &avoided)
             else { return nil }
             holders[rank] = node
         }
         for case (let rank, let holder?) in holders.enumerated()
         where !candidates[holder].keepsRanks {
-            holders[rank] = take(.eligible, from: &eligible) ?? holder
+            holders[rank] = takeEligible() ?? holder
+        }
+        for case (let rank, let holder?) in holders.enumerated()
+        where candidates[holder].isSecondChoice {
+            holders[rank] = takeFirstChoice() ?? holder
         }
         let nodes = holders.compactMap { $0 }
         return isNew ? nodes.sorted() : nodes

@@ -27,8 +27,8 @@ public indirect enum EndReason: Codable, Hashable, Sendable {
     case workersChanged
     /// The deployment no longer has the group. A later launch is no restart.
     case removed
-    /// The node of the rank is drained.
-    case drained(RankPlace)
+    /// The node of the rank is drained, by an operator or for a fault of a die.
+    case drained(RankPlace, forFault: Bool = false)
     /// The record of the launch was lost with the disks of nodes, and the generation cannot be taken over.
     case launchLost
     /// A rank could not start, because its node no longer has the software that the launch gate found.

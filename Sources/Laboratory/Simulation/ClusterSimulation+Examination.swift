@@ -37,7 +37,7 @@ extension ClusterSimulation {
         later(.found(asker, answer), index, after: delay)
     }
 
-    private mutating func facts(
+    mutating func facts(
         for plan: HostPlan, launchOf group: GroupName?, on index: Int
     ) -> NodeExamination {
         var inventory = NodeInventory.sound(address: nodes[index].address)
@@ -59,7 +59,7 @@ extension ClusterSimulation {
         }
         var found = NodeExamination(inventory: inventory, environment: [])
         found.address = nodes[index].address
-        found.ownProcesses = own
+        (found.ownProcesses, found.modelPath) = (own, plan.modelPath)
         found.untuned = []
         found.ports = plan.shards.flatMap(\.endpoints).prefix(1).map { PlannedPort($0, .free) }
         return found

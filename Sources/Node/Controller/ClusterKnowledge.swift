@@ -1,5 +1,6 @@
 // The input of every decision of a leader. The reconcilers read it, and none of them changes it.
 
+import Doctor
 public import Base
 import ClusterState
 import Consensus
@@ -20,6 +21,8 @@ struct ClusterKnowledge: NodePart, Sendable {
     private(set) var findings: [NodeID: NodeLogFindings] = [:]
     /// The last inventory that each node sent. The entry of a dead node is kept.
     private(set) var inventories: [NodeID: SentInventory] = [:]
+    /// These inventories, as far as this version can read them.
+    private(set) var examinations: [NodeID: NodeExamination] = [:]
 
     init(_ view: NodeView, term: Term) {
         self.view = view
@@ -35,7 +38,7 @@ struct ClusterKnowledge: NodePart, Sendable {
         if new.contacts != view.contacts {
             for node in view.contacts.everyone.map(\.node) where !new.contacts.contains(node) {
                 forgetReports(of: node)
-                inventories[node] = nil
+                (inventories[node], examinations[node]) = (nil, nil)
             }
         }
         view = new
@@ -54,7 +57,9 @@ struct ClusterKnowledge: NodePart, Sendable {
         case .findings(let reported):
             guard findings[sender] != reported else { return }
             findings[sender] = reported
-        case .inventory(let reported): inventories[sender] = reported
+        case .inventory(let reported):
+            inventories[sender] = reported
+            examinations[sender] = try? reported.document.value(as: NodeExamination.self)
         default: break
         }
     }
@@ -108,7 +113,8 @@ struct ClusterKnowledge: NodePart, Sendable {
             return .refused(.noInventory(node, leader: local))
         }
         let answer = InventoryAnswer(
-            node: node, reportedAt: reported.time, inventory: reported.document.tree)
+            node: node, reportedAt: reported.time,
+            inventory: reported.document.tree["inventory"] ?? .null)
         return .document(Document(answer))
     }
 }

@@ -22,6 +22,7 @@ struct Controller: Sendable {
     var orders = OrderQueue()
     private var gates = GateReconciler()
     private var observer = Observer()
+    private var survey = Survey()
     private var reconciler = Reconciler()
     private var conditions = Conditions()
     private var canary = CanaryReconciler()
@@ -66,7 +67,8 @@ struct Controller: Sendable {
         roster.reconcileParticipants(cluster, steps: &steps)
         gates.reconcile(cluster, steps: &steps, using: &generator)
         canary.reconcile(cluster, steps: &steps)
-        let seen = observer.observe(cluster, gates: gates, canary: canary, steps: &steps)
+        var seen = observer.observe(cluster, gates: gates, canary: canary, steps: &steps)
+        survey.observe(cluster, into: &seen)
         let decision = reconciler.reconcile(cluster.state, seen, at: cluster.wall)
         (instanceFacts, planWait) = (seen.instances, planWait(decision, seen))
         decisionDue = decision.dueIn.map { cluster.now + $0 }
@@ -78,6 +80,7 @@ struct Controller: Sendable {
         if !steps.inFlight.contains(.state), !handover.awaitsNewerLeader(cluster) {
             commit(decision.next, record)
         }
+        if decision.next == nil { publisher.forecast(cluster, seen) }
         publisher.reconcile(cluster, conditions: conditions, steps: &steps)
         basis = Basis(self)
     }
@@ -151,6 +154,7 @@ struct Controller: Sendable {
         let keys: [NodeID: NodeKey]
         let relevantReports: [NodeID: NodeReport]
         let findings: [NodeID: NodeLogFindings]
+        let inventories: [NodeID: SentInventory]
         let machines: [InstanceID: GroupMachine]
         let askers: [Recipient]
         let testChanges: Int
@@ -167,6 +171,7 @@ struct Controller: Sendable {
             keys = view.nodes.keys
             relevantReports = controller.cluster.relevantReports
             findings = controller.cluster.findings
+            inventories = controller.cluster.inventories
             machines = controller.observer.machines
             askers = controller.orders.askers
             testChanges = controller.canary.canary.changes

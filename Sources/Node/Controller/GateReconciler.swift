@@ -31,6 +31,7 @@ struct GateReconciler: Sendable {
             let obstacles = gate.obstacles
         else { return .pending }
         var found = Gate.Examination(obstacles: obstacles)
+        found.risks = gate.findings?.filter { $0.effect == .risk } ?? []
         found.isFresh = cluster.now < gate.foundAt + cluster.configuration.gateAge
         (found.sglang, found.transfer) = (gate.sglang, gate.transfer)
         for (key, blockage) in blockages
@@ -152,9 +153,15 @@ struct GateReconciler: Sendable {
     ) {
         let rules = GateRules(cluster: cluster)
         let group = gate.subject.group
-        var accepted: [AcceptedFinding] = []
-        if case .check(let accepting, _) = cluster.view.policy.launchGate { accepted = accepting }
-        var findings = examination.gate(accepting: accepted)
+        var findings = examination.gate(accepting: rules.accepted)
+        let harmless = cluster.state.record(of: group.name).harmlessErrors
+        for (index, finding) in findings.enumerated()
+        where finding.effect == .blocks && harmless.contains(cluster.state.fingerprint(of: finding))
+        {
+            findings[index].effect = .risk
+        }
+        findings =
+            findings.filter { $0.effect == .blocks } + findings.filter { $0.effect != .blocks }
         if gate.subject.isRunning { findings.removeAll(where: cluster.state.isOfRunningEngine) }
         gate.sglang = group.nodes.first.flatMap { examination.software[$0]?.version }
         // If the nodes differ, the version with the strictest rule counts.

@@ -28,6 +28,10 @@ struct GateRules: ClusterReader {
             hasPreflight: deployment.policy.hasPreflight)
     }
 
+    var accepted: [AcceptedFinding] {
+        if case .check(let accepted, _) = view.policy.launchGate { accepted } else { [] }
+    }
+
     func subject(of group: Assignment) -> LaunchGate.Subject {
         let record = state.record(of: group.name)
         return LaunchGate.Subject(

@@ -19,9 +19,36 @@ struct ViewPublisher: Sendable {
     /// The leader's view of the cluster. Every node shows it in its status.
     private(set) var shownView: LeaderView?
 
+    private var lossCosts: (basis: LossBasis, costs: [LossCost])?
+
+    /// What the costs of a loss depend on. They take long to compute, and this changes seldom.
+    private struct LossBasis: Equatable {
+        let epoch: Epoch
+        let instances: [Instance]
+        let taints: [Taint]
+        let absent: Set<NodeID>
+        let voters: [NodeID]
+    }
+
     init(at now: Instant) {
         nextDeadline = now
         nextViewAt = now
+    }
+
+    mutating func forecast(_ cluster: ClusterKnowledge, _ seen: Observations) {
+        let (state, voters) = (cluster.state, cluster.view.votersHere)
+        let basis = LossBasis(
+            epoch: state.epoch, instances: state.instances, taints: state.taints,
+            absent: Set(seen.absences.keys), voters: voters)
+        guard basis != lossCosts?.basis else { return }
+        let hasSpareVoter = (voters.count - 1) * 2 > cluster.view.participants.voters.count
+        // The costs during a load would be outdated at once.
+        let isSettled = state.running.allSatisfy(\.hasServed) && state.retired.isEmpty
+        let nodes = SchedulerInput(state, seen, at: cluster.wall)
+        lossCosts = (
+            basis,
+            isSettled ? LossCost.all(in: nodes) { hasSpareVoter || !voters.contains($0) } : []
+        )
     }
 
     mutating func reconcile(
@@ -33,6 +60,7 @@ struct ViewPublisher: Sendable {
             reports: awaitedReports(cluster), voters: cluster.view.votersHere.count,
             settings: configuration.settings)
         view.digest = cluster.view.agreed.digest
+        view.lossCosts = lossCosts?.costs ?? []
         shownView = view
         if view != lastView { nextDeadline = min(nextDeadline, max(now, nextViewAt)) }
         guard nextDeadline <= now else { return }

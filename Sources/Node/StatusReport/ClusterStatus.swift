@@ -37,6 +37,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     /// Whether requests are answered, as far as is known, even if something else is wrong. Nil if this is not known.
     public var serving: Bool?
     public var service = ServiceStatus()
+    /// What the loss of one node would cost now. Empty while nothing serves, and while a group loads.
+    public var lossCosts: [LossCost] = []
     /// Why the cluster is not ready, most important first.
     public var reasons: [String]
     /// Facts that an operator should know, although they do not prevent serving.
@@ -125,7 +127,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var fileDifferences: String?
         /// Nil if no operator has cordoned the node.
         public var cordon: Cordon?
-        /// Whether it is present, has no cordon and has no rank of an engine.
+        /// Whether it is present, has no rank of an engine, and could take one.
         public var isSpare = false
         public var taints: [Taint] = []
         /// The last inventory digest of the node. It arrives by gossip, without a leader. Nil if none has arrived yet.
@@ -136,12 +138,14 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
 
     /// A reason to keep ranks away from a node.
     public struct Taint: Codable, Hashable, Sendable {
-        public enum Cause: String, Codable, Sendable { case order, losses, failures, gate }
+        public enum Cause: String, Codable, Sendable {
+            case order, losses, failures, gate, risk, unfit, fault
+        }
 
         public var cause: Cause
         public var effect: ClusterState.Taint.Effect
         public var why: String
-        /// Nil if it lasts until an operator removes it, or while its node is away.
+        /// Nil if it lasts until an operator removes it, while its node is away, or as long as its finding.
         public var until: WallTime?
     }
 
@@ -317,7 +321,10 @@ extension ClusterStatus.Taint {
             case .order: .order
             case .losses: .losses
             case .failures: .failures
+            case .gate(_, _, .risk): .risk
             case .gate: .gate
+            case .impaired(let found):
+                found.level == .unfit ? .unfit : found.level == .fault ? .fault : .risk
             }
         self.init(cause: cause, effect: taint.effect, why: taint.cause.text, until: taint.until)
     }

@@ -51,7 +51,7 @@ struct StatusReport: NodePart {
             wanted: state.isWanted ? .running : .stopped,
             members: memberStatus, groups: engines, routers: routers,
             ready: reasons.isEmpty, serving: serving(judge), service: serviceStatus(judge),
-            reasons: reasons.map(\.text),
+            lossCosts: leaderView.lossCosts, reasons: reasons.map(\.text),
             notes: notes.map(\.text), rollout: rollout.map { ClusterStatus.Rollout($0) },
             undone: undone, traffic: traffic)
     }
@@ -95,6 +95,7 @@ struct StatusReport: NodePart {
             members.map(\.node).filter {
                 !busy.contains($0) && !state.runsEngine(on: $0) && absentSince($0) == nil
                     && state.cordon(of: $0) == nil
+                    && ![.unfit, .fault].contains(state.impairment(of: $0)?.level)
             })
     }
 

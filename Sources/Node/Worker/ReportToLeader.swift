@@ -101,13 +101,11 @@ extension Worker {
 
     // MARK: - The inventory
 
-    /// The minimum time between two inventories. They are long, and no decision depends on them.
+    /// The minimum time between two inventories. They are long, and no decision about them is urgent.
     static let inventoryPause = Duration.seconds(10)
 
-    /// Stores a new inventory. Members get its digest by gossip, and the leader gets the document. Values that change
-    /// all the time are not in the digest, so they do not cause a new message.
-    mutating func inventoried(_ digest: InventoryDigest, _ document: Document?) {
-        guard let document, digest != inventoryDigest || inventory == nil else { return }
+    /// Stores a new inventory for the leader.
+    mutating func inventoried(_ document: Document) {
         let bytes = document.sizeBytes
         guard bytes <= SentInventory.limitBytes else {
             log(
@@ -115,7 +113,7 @@ extension Worker {
                 "the inventory of this node is too long to be sent to the leader (\(bytes) bytes)")
             return
         }
-        inventoryDigest = digest
+
         inventory = SentInventory(node: local, time: wall, document: document)
     }
 

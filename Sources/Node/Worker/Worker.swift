@@ -38,7 +38,7 @@ struct Worker: NodePart, Sendable {
     /// The periodic report contains this too.
     var loads = LoadReport()
     /// The digest and the document of this node's inventory.
-    var inventoryDigest: InventoryDigest?
+
     var inventory: SentInventory?
 
     var sentReport: LastSent<NodeReport>
@@ -103,7 +103,7 @@ struct Worker: NodePart, Sendable {
         case .prepared(let shard, let result): prepared(shard, result)
         case .routerAnswered(let shard, let answer): routerAnswered(shard, answer)
         case .dialled(let unreachable): reach.dialled(unreachable: unreachable, at: now)
-        case .inventoried(let digest, let document): inventoried(digest, document)
+        case .inventoried(_, let document?): inventoried(document)
         case .measured(let measured): metrics = measured
         case .loadsChanged(let report): loads = report
         case .noted(let notes): agentNotes = Array(notes.prefix(Self.notesLimit))

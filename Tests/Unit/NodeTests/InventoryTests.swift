@@ -45,7 +45,7 @@ import WireProtocol
         #expect(status.members[3].inventory == digest(of: 3), "what it told before")
     }
 
-    private func document(_ number: Int) -> Document { Document(["n": number]) }
+    private func document(_ number: Int) -> Document { Document(["inventory": ["n": number]]) }
 
     /// The number in the inventory that the leader has of a node. Nil if it has none.
     private func ask(_ cluster: inout Cluster, _ index: Int, of node: Int) throws -> Int64? {
@@ -91,7 +91,7 @@ import WireProtocol
         #expect(try ask(&cluster, leader, of: other) == 1)
     }
 
-    @Test func `a node sends its inventory only if its digest changes, and not too often`() throws {
+    @Test func `a node does not send its inventory too often`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         let other = cluster.follower
@@ -105,8 +105,7 @@ import WireProtocol
             cluster.pass(.seconds(1))
             told.append(try ask(&cluster, other, of: other))
         }
-        #expect(told[1] == 1, "the digest is the same")
-        #expect(told[2] == 1, "not before its time")
+        #expect(told == [1, 1, 1, 1])
         cluster.pass(Worker.inventoryPause)
         #expect(try ask(&cluster, other, of: other) == 3)
         #expect(cluster.simulation.transcript.contains { $0.contains("too long to be sent") })

@@ -1,9 +1,10 @@
-// Publishes the inventory. It is collected at the start, every hour, and for a changed deployment. The dies are checked
-// every minute. Changes are spread by gossip.
+// Publishes the inventory. The members get its digest by gossip, and the leader gets all of it. The dies are read every minute.
+// A whole inventory follows if they have changed, if the deployment has, and after a pause.
 
 import Ascend
 import Base
 import ClusterState
+import Doctor
 import EventLoop
 import Host
 import Node
@@ -12,19 +13,28 @@ import WireProtocol
 /// Keeps the node machine informed about this host.
 final class InventoryPublisher {
     private static let pollInterval = Duration.seconds(60)
-    private static let inventoryInterval = Duration.seconds(3600)
+
+    /// What a whole inventory was taken for.
+    private struct Subject: Equatable {
+        let request: InventoryRequest
+        let isIdle: Bool
+    }
 
     private let driver: NodeDriver
     private let examiner: NodeExaminer
     private let preflights: Preflights
+    private let stateDirectory: String
     private var timer: LoopTimer?
-    /// What the last whole inventory was asked for, and when.
-    private var last: (request: InventoryRequest, at: Instant)?
+    private var last: (subject: Subject, inventory: NodeInventory, nextAt: Instant)?
+    private var isBusy = false
 
-    init(_ driver: NodeDriver, _ examiner: NodeExaminer, _ preflights: Preflights) {
-        self.preflights = preflights
-        self.driver = driver
-        self.examiner = examiner
+    init(
+        _ driver: NodeDriver, _ examiner: NodeExaminer, _ preflights: Preflights,
+        stateDirectory: String
+    ) {
+        (self.driver, self.examiner, self.preflights, self.stateDirectory) = (
+            driver, examiner, preflights, stateDirectory
+        )
     }
 
     func start() {
@@ -34,27 +44,47 @@ final class InventoryPublisher {
 
     func stop() { timer = nil }
 
-    private var request: InventoryRequest { examiner.request(for: driver.machine.hostPlan()) }
+    private func subject(of plan: HostPlan) -> Subject {
+        Subject(
+            request: examiner.request(for: plan),
+            isIdle: !plan.shards.contains { $0.spec.role.isEngine && $0.stage != .planned })
+    }
 
     private func poll() {
-        guard let last, last.request == request, driver.loop.now - last.at < Self.inventoryInterval
-        else { return publish() }
+        guard !isBusy else { return }
         preflights.prepare { [driver] in
             driver.machine.hostPlan(for: .preflight(launchOf: nil, sglang: $0))
         }
-        // A change of the dies is sent to all nodes at once. The leader gets the whole inventory when it is complete.
-        examiner.updateDigest { [weak self] digest, isNew in
-            guard isNew else { return }
+        guard let last, last.subject == subject(of: driver.machine.hostPlan()),
+            driver.loop.now < last.nextAt
+        else { return publish() }
+        examiner.takeBriefInventory { [weak self] brief in
+            let digest = last.inventory.digest.updated(by: brief)
+            guard digest != last.inventory.digest || brief.alarms != last.inventory.alarms else {
+                return
+            }
             self?.driver.give(.inventoried(digest))
             self?.publish()
         }
     }
 
     private func publish() {
-        let request = request
-        last = (request, driver.loop.now)
-        examiner.takeDigest(request) { [driver] in
-            driver.give(.inventoried($0.digest, document: Document($0)))
+        let (plan, began) = (driver.machine.hostPlan(), driver.loop.now)
+        isBusy = true
+        examiner.examineHost(plan, .whole, stateDirectory: stateDirectory) { [weak self] found in
+            guard let self else { return }
+            // The tools run for at most a tenth of the time on an idle node, and a hundredth beside an engine.
+            let subject = subject(of: plan)
+            let pause = min((driver.loop.now - began) * (subject.isIdle ? 10 : 100), .seconds(3600))
+            (last, isBusy) = ((subject, found.inventory, began + pause), false)
+            driver.give(.inventoried(found.inventory.digest, document: Document(found)))
         }
+    }
+}
+
+extension NodeInventory {
+    /// The codes of the dies whose health is not OK. A brief inventory has no others.
+    fileprivate var alarms: [[String]?] {
+        (dies.value ?? []).map { $0.health == .ok ? nil : $0.errorCodes.value }
     }
 }

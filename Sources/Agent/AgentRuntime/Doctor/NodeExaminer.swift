@@ -22,8 +22,7 @@ public final class NodeExaminer {
     private let queue: FileQueue
     /// Whether the scripts of a profile set the engines' environment. Otherwise engines inherit `environment`.
     private let sourcesScripts: Bool
-    /// The latest published summary of this node.
-    private var digest: InventoryDigest?
+
     private var cached: (request: InventoryRequest, found: NodeInventory, at: Instant)?
     private var waiting: [InventoryRequest: [(NodeInventory) -> Void]] = [:]
     private var idle = IdleMemory()
@@ -63,34 +62,50 @@ public final class NodeExaminer {
         completion: @escaping (NodeExamination) -> Void
     ) {
         let (shards, askedAt) = (plan.shards, loop.now)
-        takeInventory(request(for: plan, isBeforeLaunch ? .launch : .whole)) { [self] inventory in
-            idle.learn(from: inventory)
-            // A container inherits nothing from the agent.
-            var found = NodeExamination(
-                inventory: inventory, environment: plan.engine.image == nil ? inherited : [])
-            found.engine =
-                plan.engine.isSGLang ? .sglang : plan.engine == .rehearsal ? .rehearsal : .command
+        examineHost(plan, isBeforeLaunch ? .launch : .whole, stateDirectory: stateDirectory) {
+            [self] found in
+            var found = found
             found.address = address
             found.shards = shards.map { PlannedShard($0) }
-            found.idle = idle
-            found.model = plan.engines.first.map {
-                ModelOptions(argv: $0.argv, diesOnNode: $0.schedulers?.count ?? 1)
-            }
             if !isBeforeLaunch, let cached, cached.at < askedAt {
                 found.ageSeconds = Int((loop.now - cached.at).inSeconds.rounded(.up))
             }
-            findOwnProcesses(stateDirectory) { [self] own in
-                found.ownProcesses = own.processes
-                found.abandoned = own.abandoned
-                examinePorts(shards, address, inventory) {
-                    found.ports = $0
-                    guard let floating = plan.floatingAddress, !isBeforeLaunch else {
-                        return completion(found)
-                    }
-                    AddressSurvey.take(of: floating.host, self.loop) {
-                        found.floating = $0
-                        completion(found)
-                    }
+            examinePorts(shards, address, found.inventory) {
+                found.ports = $0
+                guard let floating = plan.floatingAddress, !isBeforeLaunch else {
+                    return completion(found)
+                }
+                AddressSurvey.take(of: floating.host, self.loop) {
+                    found.floating = $0
+                    completion(found)
+                }
+            }
+        }
+    }
+
+    /// The part of an examination that touches no port and no other host.
+    func examineHost(
+        _ plan: HostPlan, _ scope: InventoryRequest.Scope, stateDirectory: String,
+        completion: @escaping (NodeExamination) -> Void
+    ) {
+        // A process of ours that ends during the inventory must not look like a foreign one.
+        findOwnProcesses(stateDirectory) { [self] before in
+            takeInventory(request(for: plan, scope)) { [self] inventory in
+                idle.learn(from: inventory)
+                // A container inherits nothing from the agent.
+                var found = NodeExamination(
+                    inventory: inventory, environment: plan.engine.image == nil ? inherited : [])
+                found.engine =
+                    plan.engine.isSGLang
+                    ? .sglang : plan.engine == .rehearsal ? .rehearsal : .command
+                (found.idle, found.modelPath) = (idle, plan.modelPath)
+                found.model = plan.engines.first.map {
+                    ModelOptions(argv: $0.argv, diesOnNode: $0.schedulers?.count ?? 1)
+                }
+                findOwnProcesses(stateDirectory) { own in
+                    found.ownProcesses = (before.processes + own.processes).uniqued
+                    found.abandoned = own.abandoned
+                    completion(found)
                 }
             }
         }
@@ -151,22 +166,9 @@ public final class NodeExaminer {
         return [found?.software, found?.image?.value?.id, found?.weights.value?.files]
     }
 
-    /// Collects an inventory and updates the published summary.
-    func takeDigest(_ request: InventoryRequest, completion: @escaping (NodeInventory) -> Void) {
-        takeInventory(request) { [self] inventory in
-            digest = inventory.digest
-            completion(inventory)
-        }
-    }
-
-    /// Checks only the dies and the kernel, and reports whether the summary has changed. Does nothing before there is a
-    /// summary.
-    func updateDigest(completion: @escaping (InventoryDigest, Bool) -> Void) {
-        collector.collect(InventoryRequest(scope: .dies)) { [self] inventory in
-            let before = digest
-            digest = digest?.updated(by: inventory)
-            if let digest { completion(digest, digest != before) }
-        }
+    /// Reads only the dies and the kernel.
+    func takeBriefInventory(completion: @escaping (NodeInventory) -> Void) {
+        collector.collect(InventoryRequest(scope: .dies), completion: completion)
     }
 
     // MARK: - Ports

@@ -11,7 +11,7 @@ public struct InventoryDigest: Codable, Hashable, Sendable {
     public let serverIndex: Int?
     /// The number of dies that npu-smi lists. Nil if npu-smi gives no answer.
     public let dieCount: Int?
-    /// Dies whose health is not OK.
+    /// Dies whose health is not OK, unless their codes are harmless.
     public let unhealthyDies: [DieID]
     /// Dies that a process uses, or whose memory use is above the idle level.
     public let heldDies: [DieID]
@@ -70,7 +70,8 @@ extension NodeInventory {
         return InventoryDigest(
             superPodID: place?.superPodID, serverIndex: place?.serverIndex,
             dieCount: dies?.count,
-            unhealthyDies: (dies ?? []).filter { $0.health != .ok }.map(\.id),
+            unhealthyDies: (dies ?? []).filter { $0.health != .ok && !$0.hasOnlyHarmlessCodes }.map(
+                \.id),
             heldDies: (held.map(\.id) + ofHoldersAlone).sorted(),
             software: shortHash([software.json, tlsSwitches.json]),
             kernel: shortHash(kernel.json), weights: shortHash(weights.json),

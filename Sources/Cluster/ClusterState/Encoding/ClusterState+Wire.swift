@@ -15,7 +15,7 @@ extension GroupRecord: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
             name, generation, lastGeneration, lastEnd, needsTest, isStoppedByOperator, isGivenUp,
-            failures, series, lastFailure, restarts, lastLoad, formerCluster)
+            failures, series, lastFailure, restarts, lastLoad, formerCluster, harmlessErrors)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -32,6 +32,7 @@ extension GroupRecord: CBORRecord {
         restarts = try fields.next()
         lastLoad = try fields.next()
         formerCluster = try fields.next()
+        harmlessErrors = try fields.next()
     }
 }
 

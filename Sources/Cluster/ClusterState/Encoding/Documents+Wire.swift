@@ -14,6 +14,7 @@ extension RestartRecord: WireDocument {}
 extension Revision.Author: WireDocument {}
 extension RecordedOrder: WireDocument {}
 extension Taint: WireDocument {}
+extension LossCost: WireDocument {}
 extension PlanFailure: WireDocument {}
 
 extension Profile: WireDocument {

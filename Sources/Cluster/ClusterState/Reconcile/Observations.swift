@@ -19,6 +19,8 @@ public struct Observations: Sendable {
     public var occupied: Set<NodeID> = []
     public var instances: [InstanceID: InstanceFacts] = [:]
     public var groups: [GroupName: GroupFacts] = [:]
+    /// What the inventory of each node says against it, which may be nothing. A node is missing if that is not known.
+    public var impairments: [NodeID: Impairment?] = [:]
     /// The answers of each revision that has passed a test.
     public var rightAnswers: [UInt64: [TestQuestion.Gist]] = [:]
     /// Sorted by group.
@@ -98,6 +100,8 @@ public struct GroupFacts: Sendable {
     /// A node that may still run an earlier generation, and has not said otherwise.
     public var awaitedReport: GroupWait?
     public var gate = Gate.unneeded
+    /// The fingerprints of the errors in the inventories of its nodes. Nil unless these were taken while it ran, and it serves.
+    public var errorsWhileServing: [String]?
     /// A diagnosis of its last failure that says more than the agreed one, and how long that is known.
     public var betterDiagnosis: (diagnosis: FailureDiagnosis, age: Duration)?
 
@@ -112,6 +116,7 @@ public enum Gate: Sendable {
     public struct Examination: Sendable {
         /// The findings that block the launch.
         public var obstacles: [GateFinding]
+        public var risks: [GateFinding] = []
         /// Whether the result is new enough for a launch.
         public var isFresh = true
         /// How long the examinations of the group have blamed each node.

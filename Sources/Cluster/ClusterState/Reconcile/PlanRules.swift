@@ -175,7 +175,14 @@ struct PlanRules: Rules {
         {
             return state.hasServed(group.name) ? .unexplained : nil
         }
-        if found?.blamedFor.values.contains(where: { $0 >= timing.unresponsiveAfter }) ?? false {
+        // An error that the node has had as a spare will not pass by waiting.
+        let unfit = group.nodes.filter {
+            [.unfit, .fault].contains(state.impairment(of: $0)?.level)
+        }
+        if found?.blamedFor.values.contains(where: { $0 >= timing.unresponsiveAfter }) ?? false
+            || found?.obstacles.contains(where: { unfit.map(Optional.some).contains($0.node) })
+                ?? false
+        {
             return .faultyNode
         }
         guard let suspect = series.blamedNode, group.nodes.contains(suspect),

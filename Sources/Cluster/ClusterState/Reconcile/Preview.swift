@@ -1,6 +1,7 @@
 // What an order would do. The preview applies the order to a copy of the state, and runs `reconcile`
 // on it until nothing changes. It assumes that nothing fails, and that each load takes as long as the last one.
 
+import Doctor
 public import Base
 public import Planning
 import Profiles
@@ -46,6 +47,8 @@ public struct Preview: Codable, Hashable, Sendable {
     /// The groups that would keep running as they are, because the order cannot be completed for them.
     public private(set) var stuck: [GroupName] = []
 
+    private(set) var fallsBack = false
+
     /// The engine groups that load. A group that loads twice counts twice.
     public var loads: Int { steps.count { $0.kind == .load && $0.group.role?.isEngine == true } }
 
@@ -76,6 +79,15 @@ public struct Preview: Codable, Hashable, Sendable {
             (closedEndpoint, interrupts) = (old, true)
         }
         stuck = run.state.current.filter { run.state.change(of: $0) != nil }.map(\.name)
+    }
+
+    /// The course of the repair if a node is lost for good. Without a leader, nothing is repaired.
+    init(losing node: NodeID, keepsLeader: Bool, in cluster: SchedulerInput) {
+        var run = DryRun(cluster)
+        (lowest, run.lost) = (run.capacity, node)
+        if keepsLeader { complete(&run) }
+        (final, servesAtEnd) = (run.capacity, run.answers)
+        fallsBack = run.state.isFallback && run.state.revision != cluster.state.revision
     }
 
     private mutating func complete(_ run: inout DryRun) {
@@ -122,12 +134,13 @@ public struct Preview: Codable, Hashable, Sendable {
     }
 }
 
-/// A cluster in which nothing new fails, the launch gate finds nothing, and only loads take time.
+/// A cluster in which nothing new fails, the launch gate finds only the unfit nodes, and only loads take time.
 private struct DryRun {
     let first: SchedulerInput
     var state: ReplicatedState
     /// The times that loads have finished.
     var rounds = 0
+    var lost: NodeID?
     private var loaded: Set<InstanceID> = []
     private var reconciler = Reconciler()
 
@@ -151,6 +164,7 @@ private struct DryRun {
         var seen = Observations(members: first.seen.members)
         (seen.absences, seen.occupied) = (first.seen.absences, first.seen.occupied)
         seen.addressHolder = first.seen.addressHolder
+        if let lost { seen.absences[lost] = Absence(for: .forever) }
         let hasFixedWorkers = first.seen.instances.values.contains { $0.workers == .fixed }
         for instance in state.instances {
             var facts = InstanceFacts()
@@ -158,17 +172,31 @@ private struct DryRun {
             facts.health = loaded.contains(instance.id) ? .sound(for: .forever) : .unknown
             facts.workers = hasFixedWorkers ? .fixed : .irrelevant
             facts.isGone = true
+            if let lost, let rank = instance.rank(on: lost), instance.isRunning {
+                facts.failure = (EndCause(.nodeLost(RankPlace(rank, on: lost))), nil)
+            }
             seen.instances[instance.id] = facts
         }
         var (launch, examination) = (GroupFacts(), Gate.Examination())
         examination.transfer = first.state.instances.lazy.compactMap(\.pairing.rule).first
-        (launch.goneFor, launch.gate) = (.forever, .examined(examination))
-        for group in state.plan?.groups ?? [] { seen.groups[group.name] = launch }
+        launch.goneFor = .forever
+        for group in state.plan?.groups ?? [] {
+            examination.obstacles = group.nodes.compactMap { node in
+                guard group.role.isEngine, let found = state.impairment(of: node),
+                    [.unfit, .fault].contains(found.level),
+                    !first.state.runsEngine(on: node)
+                else { return nil }
+                return GateFinding(.blocks, .dies, node: node, evidence: found.evidence)
+            }
+            launch.gate = .examined(examination)
+            seen.groups[group.name] = launch
+        }
         return seen
     }
 
     /// An instance that has stopped answering stays so.
     private func answers(_ instance: Instance) -> Bool {
+        if let lost, instance.has(lost) { return false }
         guard first.state.instance(instance.id)?.hasServed ?? false else {
             return loaded.contains(instance.id)
         }

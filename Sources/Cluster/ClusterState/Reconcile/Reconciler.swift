@@ -34,6 +34,8 @@ public struct Reconciler: Sendable {
             health.recordAnswers,
             health.improveDiagnoses,
             taints.updateTaints,
+            taints.noteRisks,
+            taints.followInventories,
             plan.schedule,
             adoption.adoptOrphans,
             plan.proveRevision,

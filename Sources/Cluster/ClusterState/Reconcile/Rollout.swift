@@ -44,7 +44,7 @@ struct Rollout: Rules {
     private func forcedOut(_ instance: Instance) -> RankPlace? {
         guard let place = state.cordonedRank(of: instance.assignment, .force) else { return nil }
         guard let planned = state.plan?.group(instance.name) else { return place }
-        let isUnfit = state.taints.contains { $0.isSuspicion && planned.rank(of: $0.node) != nil }
+        let isUnfit = state.taints.contains { $0.isAvoided && planned.rank(of: $0.node) != nil }
         return isUnfit ? place : nil
     }
 
@@ -163,7 +163,8 @@ struct Rollout: Rules {
         switch old.retirement?.reason {
         case .deploymentChanged, .drained:
             old.revision == state.revision && state.cordonedRank(of: old.assignment, .drain) == nil
-                && !old.pairing.isAtRankLimit && old.restartOrder == nil
+                && state.faultyRank(of: old.assignment) == nil && !old.pairing.isAtRankLimit
+                && old.restartOrder == nil
         default: false
         }
     }

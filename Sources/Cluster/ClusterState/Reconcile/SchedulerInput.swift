@@ -1,5 +1,6 @@
 // What the scheduler starts from: which nodes may get a rank, and which nodes the groups keep if they can.
 
+import Doctor
 public import Base
 public import Planning
 import Profiles
@@ -38,15 +39,19 @@ public struct SchedulerInput: Sendable {
             {
                 known = .ineligible
             }
-            return member.candidate(assumed[member.node] ?? known)
+            var candidate = member.candidate(assumed[member.node] ?? known)
+            candidate.isSecondChoice =
+                state.taints(of: member.node, at: now).contains(where: \.isRisk)
+                && !state.runsEngine(on: member.node)
+            return candidate
         }
     }
 
     /// A rank leaves its node by itself only if the node is absent for long or is a suspect, and only while its group does
-    /// not run.
+    /// not run. A serious fault of a die also moves a group that serves.
     private func eligibility(of node: NodeID) -> Candidate.Eligibility {
         let ordered = state.eligibility(of: node)
-        let isSuspect = state.taints(of: node, at: now).contains(where: \.isSuspicion)
+        let isSuspect = state.taints(of: node, at: now).contains(where: \.isAvoided)
         let (absence, isOccupied) = (seen.absences[node], seen.occupied.contains(node))
         guard ordered != .unusable, isSuspect || isOccupied || absence != nil else {
             return ordered == .eligible && isRecovering(node) ? .recovering : ordered
@@ -62,6 +67,9 @@ public struct SchedulerInput: Sendable {
         }
         // A router starts within seconds, so it does not keep the ranks of other groups on a suspect.
         guard running.allSatisfy({ $0.role == .router }) else {
+            if state.impairment(of: node)?.level == .fault, running.allSatisfy(\.takesTraffic) {
+                return .draining
+            }
             // An engine that serves there may lend the node.
             return isOccupied || !running.allSatisfy(\.takesTraffic) ? closed : ordered
         }
@@ -217,7 +225,7 @@ public struct SchedulerInput: Sendable {
 
     private func reasonAgainst(_ node: NodeID) -> RejectedSpare.Reason {
         if seen.absences[node] != nil { return .absent }
-        if state.taints(of: node, at: now).contains(where: \.isSuspicion) { return .unfit }
+        if state.taints(of: node, at: now).contains(where: \.isAvoided) { return .unfit }
         if state.cordon(of: node) != nil { return .cordoned }
         return isRecovering(node) ? .recovering : .noRoom
     }

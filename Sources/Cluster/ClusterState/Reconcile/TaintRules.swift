@@ -1,5 +1,5 @@
-// The taints that follow from the launch gate, and the end of all taints. Failures and lost nodes set theirs when they end an
-// instance.
+// The taints that follow from the checks of the doctor, and the end of all taints. Failures and lost nodes set theirs when they end
+// an instance.
 
 import Base
 import Doctor
@@ -23,7 +23,7 @@ struct TaintRules: Rules {
             let isUnexplained = !found.obstacles.isEmpty && found.blamedFor.isEmpty
             if isUnexplained {
                 if let node = guess(for: group, found), idle.contains(node) {
-                    suspect(node, of: group, found.obstacles[0], isGuess: true, &next)
+                    suspect(node, of: group, found.obstacles[0], .guess, &next)
                 }
                 continue
             }
@@ -34,9 +34,54 @@ struct TaintRules: Rules {
                 }
                 // A driver frees the devices of an ended engine sooner than this.
                 if found.blamedFor[node] ?? .zero >= timing.unresponsiveAfter {
-                    suspect(node, of: group, finding, isGuess: false, &next)
+                    suspect(node, of: group, finding, .error, &next)
                 }
             }
+        }
+    }
+
+    /// A group leaves the nodes with risks only once, because each move costs another examination.
+    func noteRisks(_ next: inout ReplicatedState) {
+        for group in state.plan?.groups ?? [] where state.current(of: group.name) == nil {
+            guard let found = seen[group.name].gate.examination, found.obstacles.isEmpty,
+                !state.taints.contains(where: {
+                    if case .gate(group.name, _, .risk) = $0.cause { true } else { false }
+                })
+            else { continue }
+            for node in group.nodes {
+                guard let risk = found.risks.against(node, among: group.nodes).first else {
+                    continue
+                }
+                suspect(node, of: group, risk, .risk, &next)
+            }
+        }
+    }
+
+    /// A fault that may heal counts as serious after this time. The vendor waits a minute, and the node needs up to two more to tell.
+    private static let healingTime = Duration.seconds(180)
+
+    func followInventories(_ next: inout ReplicatedState) {
+        for (node, seen) in seen.impairments.sorted(by: { $0.key < $1.key }) {
+            let old = state.taints.first { $0.node == node && $0.impairment != nil }
+            var found = seen
+            if found?.level == .passingFault, let old, old.impairment?.evidence == found?.evidence,
+                old.effect == .noExecute
+                    || situation.hasPassed(Self.healingTime, stamp.time - old.since)
+            {
+                found?.level = .fault
+            }
+            guard found != old?.impairment else { continue }
+            next.taints.removeAll { $0 == old }
+            guard let found else { continue }
+            next.taint(node, .impaired(found), at: stamp.time)
+            if [.unfit, .fault].contains(found.level), found.level != old?.impairment?.level {
+                next.note(stamp, .impaired(node, found))
+            }
+        }
+        for record in state.groups {
+            guard let errors = seen[record.name].errorsWhileServing, errors != record.harmlessErrors
+            else { continue }
+            next.update(record.name) { $0.harmlessErrors = errors }
         }
     }
 
@@ -54,7 +99,7 @@ struct TaintRules: Rules {
             }
             // A guess is weaker than a failure. `FailureSeries` gives the suspects of the group's own failures their next chance.
             let guesses = free.filter {
-                if case .gate(group.name, _, isGuess: true) = $0.cause { true } else { false }
+                if case .gate(group.name, _, .guess) = $0.cause { true } else { false }
             }
             let failures = free.filter {
                 if case .failures = $0.cause { !own.contains($0.cause) } else { false }
@@ -74,17 +119,19 @@ struct TaintRules: Rules {
     }
 
     private func suspect(
-        _ node: NodeID, of group: Assignment, _ finding: GateFinding, isGuess: Bool,
+        _ node: NodeID, of group: Assignment, _ finding: GateFinding, _ result: Taint.GateResult,
         _ next: inout ReplicatedState
     ) {
         let isRecent = state.taints.contains {
-            guard $0.node == node, case .gate(group.name, _, _) = $0.cause else { return false }
+            guard $0.node == node, $0.isSuspicion, case .gate(group.name, _, _) = $0.cause else {
+                return false
+            }
             return $0.isInForce(at: stamp.time, margin: .zero - Self.retention / 2)
         }
         guard !isRecent else { return }
         next.taint(
             node,
-            .gate(of: group.name, evidence: finding.text.shortened(to: 500), isGuess: isGuess),
+            .gate(of: group.name, evidence: finding.text.shortened(to: 500), result),
             at: stamp.time,
             for: Self.retention)
     }
@@ -95,11 +142,13 @@ struct TaintRules: Rules {
         _ node: NodeID, examinedFor group: Assignment, _ next: inout ReplicatedState
     ) {
         func isRefuted(_ taint: Taint) -> Bool {
-            guard taint.node == node, case .gate(let other, _, let isGuess) = taint.cause else {
+            guard taint.node == node, taint.isSuspicion,
+                case .gate(let other, _, let result) = taint.cause
+            else {
                 return false
             }
             return other == group.name
-                || !isGuess && group.role.isEngine
+                || result == .error && group.role.isEngine
                     && state.plan?.group(other)?.rank(of: node) == nil
         }
         if next.taints.contains(where: isRefuted) { next.taints.removeAll(where: isRefuted) }

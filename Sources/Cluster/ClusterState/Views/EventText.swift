@@ -1,5 +1,6 @@
 // The sentences for the events of the ledger.
 
+import Doctor
 public import Base
 import Diagnosis
 import Supervision
@@ -56,6 +57,7 @@ extension LedgerEvent {
         case .cordoned(let node, .cordon?): "the operator cordons \(node)"
         case .cordoned(let node, .drain?): "the operator drains \(node)"
         case .cordoned(let node, .force?): "the operator drains \(node), by force"
+        case .impaired(let node, let found): "\(node) is avoided, because \(found.text)"
         case .added(let new): "the operator added \(new.node) (\(new.address))"
         case .removed(let node): "the operator removed \(node)"
         case .voterSet(let node, let mayVote):
@@ -168,8 +170,21 @@ extension Taint.Cause {
         case .losses(1): "its loss has ended an engine"
         case .losses(let count): "its losses have ended \(count) engines"
         case .failures(let group): "the failures of \(group) point to it"
+        case .impaired(let found): found.text
+        case .gate(let group, let evidence, .risk):
+            "a start of \(group) may fail with it: \(evidence)"
         case .gate(let group, let evidence, _):
             "the launch gate does not let \(group) start with it: \(evidence)"
+        }
+    }
+}
+
+extension Impairment {
+    fileprivate var text: String {
+        switch level {
+        case .risk, .passingFault: "a start may fail with it: \(evidence)"
+        case .unfit: "it is useless as a spare: \(evidence)"
+        case .fault: "it has a serious chip fault: \(evidence)"
         }
     }
 }

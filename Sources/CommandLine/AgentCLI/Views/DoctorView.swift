@@ -55,7 +55,7 @@ struct DoctorView {
     }
 
     private func summary(_ findings: [Found]) -> String {
-        let words = [Severity.error, .warning, .unknown].compactMap { severity -> String? in
+        let words = [Severity.error, .risk, .warning, .unknown].compactMap { severity -> String? in
             let count = findings.count { $0.severity == severity }
             guard count > 0 else { return nil }
             return severity == .unknown ? "\(count) not known" : counted(count, severity.rawValue)
@@ -110,7 +110,7 @@ extension Style {
         switch severity {
         case .ok: self = .good
         case .info: self = .plain
-        case .unknown, .warning: self = .attention
+        case .unknown, .warning, .risk: self = .attention
         case .error: self = .bad
         }
     }

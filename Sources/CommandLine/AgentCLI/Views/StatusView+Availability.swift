@@ -21,6 +21,13 @@ extension StatusView {
         return detail.isEmpty ? word : "\(word) (\(detail))"
     }
 
+    /// What the loss of one node would cost now. Roles with the same cost are named together.
+    var lossCosts: String {
+        status.lossCosts.grouped(by: \.text).map { text, costs in
+            "a \(costs.map(\.role.rawValue).joined(separator: " or ")) node: \(text)"
+        }.joined(separator: "; ").or("not known until the groups serve")
+    }
+
     /// Names the roles of which it is not known whether a group answers.
     private var unknownRoles: String {
         status.service.capacity.filter { $0.serving == 0 }
@@ -69,5 +76,22 @@ extension Table.Cell {
             default: group.state.rawValue
             }
         return Table.Cell(word, Style(state: group.state))
+    }
+}
+
+extension LossCost {
+    fileprivate var text: String {
+        let time =
+            loadSeconds.map { " (\(shortDuration(.seconds($0 * Double(loadsWithoutAnswer)))))" }
+            ?? ""
+        let pause =
+            loadsWithoutAnswer == 0
+            ? "no pause" : "no answer for \(counted(loadsWithoutAnswer, "load"))\(time)"
+        return switch outcome {
+        case .full: "\(pause), then as now"
+        case .reduced: "\(pause), then fewer groups"
+        case .fallback: "\(pause), then the fallback"
+        case .outage: "no answer until it is back"
+        }
     }
 }

@@ -39,6 +39,7 @@ struct StatusView {
             ("serving", serving),
             ("ready", ready),
             ("outages", status.service.history.printable),
+            ("one loss", lossCosts),
             ("cluster", "\(status.cluster) (asked \(status.node), version \(status.version))"),
             ("leader", (status.leader ?? screen.styled("none", .bad)) + ", term \(status.term)"),
             ("quorum", quorum),
@@ -86,10 +87,14 @@ struct StatusView {
             if let weights = member.cachedWeights { table.addNote(weights.text) }
             // The state already shows the order of an operator.
             for taint in member.taints where taint.cause != .order {
-                let end = taint.until.map { "for \(shortDuration($0 - screen.now)) more" }
+                let word = taint.cause == .risk ? "second choice" : "avoided"
+                let end =
+                    taint.until.map { "for \(shortDuration($0 - screen.now)) more" }
+                    ?? (taint.cause == .losses ? "until it is back and stays" : nil)
                 table.addNote(
-                    "avoided \(end ?? "until it is back and stays"): \(taint.why); "
-                        + "to end that: glm-agent uncordon \(member.node)")
+                    end.map {
+                        "\(word) \($0): \(taint.why); to end that: glm-agent uncordon \(member.node)"
+                    } ?? "\(word): \(taint.why)")
             }
         }
         return [screen.styled("MEMBERS", .heading)] + screen.lines(table)

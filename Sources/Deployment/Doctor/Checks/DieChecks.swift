@@ -26,8 +26,10 @@ extension Checker {
                     report(left, node, die: id)
                     continue
                 }
+                // An engine starts beside a process that uses no memory of the die.
                 report(
-                    .error, node, die: id, "held by \(holder.text)",
+                    die.flatMap(found.idle.isIdle) == true ? .risk : .error, node, die: id,
+                    "held by \(holder.text)",
                     remedy:
                         "find out what it is (ps -fp \(holder.id)), and end it if nobody needs it")
             }
@@ -49,7 +51,7 @@ extension Checker {
             found.idle.isIdle(die) == false
         else { return }
         report(
-            .error, node, die: die.id,
+            die.isAtBaseline == true ? .risk : .error, node, die: die.id,
             "\(memory.usedMegabytes) MB of memory are in use, but no process owns them",
             remedy: "look for the process as root (fuser -v /dev/davinci\(die.id)), also in "
                 + "containers")
@@ -73,7 +75,7 @@ extension Checker {
         }
     }
 
-    /// Reports why npu-smi lists no dies. If device files exist, the same problem also stops the engines.
+    /// Reports why npu-smi lists no dies. If device files exist, the same problem may also stop the engines.
     private mutating func reportUnlisted(
         _ node: NodeID, _ inventory: NodeInventory
     ) {
@@ -82,7 +84,7 @@ extension Checker {
         let isStopped = gap.kind == .timedOut || gap.complaint.map(stops.contains) == true
         report(
             node, gap: gap,
-            as: isStopped && !inventory.deviceFiles.isEmpty ? .error : .unknown)
+            as: isStopped && !inventory.deviceFiles.isEmpty ? .risk : .unknown)
     }
 
     /// Reports an abandoned shard, once for all its dies. It also uses ports and memory of the host, so it is reported
@@ -147,27 +149,35 @@ extension Checker {
             }
             return reportUnlisted(node, inventory)
         }
-        checkCount(node, inventory, dies)
+        checkCount(node, found, dies)
         for die in dies { checkMemoryErrors(node, die) }
         reportUnreadable(node, inventory)
-        for die in dies where die.health == .ok {
-            guard let codes = die.errorCodes.value, !codes.isEmpty else { continue }
-            let details = (codes + die.errorInformation).joined(separator: ", ")
-            report(
-                .warning, node, die: die.id, "health is OK, but npu-smi reports: \(details)",
-                remedy: Self.dieRemedy)
-        }
-        for die in dies where die.health != .ok {
-            let codes = ((die.errorCodes.value ?? []) + die.errorInformation).joined(
-                separator: ", ")
-            let evidence = "health is \(die.health)" + (codes.isEmpty ? "" : ": \(codes)")
-            let severities: [DieHealth: Severity] = [
-                .warning: .warning, .alarm: .error, .critical: .error,
-            ]
-            report(
-                severities[die.health] ?? .unknown, node, die: die.id, evidence,
-                remedy: Self.dieRemedy)
-        }
+        for die in dies { checkHealth(node, die) }
+    }
+
+    private mutating func checkHealth(_ node: NodeID, _ die: Die) {
+        let codes = die.errorCodes.value ?? []
+        guard die.health != .ok || !codes.isEmpty else { return }
+        let details = (codes + die.errorInformation).joined(separator: ", ")
+        let evidence = "health is \(die.health)" + (details.isEmpty ? "" : ": \(details)")
+        let lookUp =
+            "look up the codes in the Health Management Fault Definition for this driver (support.huawei.com)"
+        let reset =
+            "drain the node, and reset the die: npu-smi set -t reset -i \(die.address.card) -c \(die.address.chip) -m 1. "
+            + "That resets all dies of the node. If the fault returns, the card needs service"
+        let (severity, remedy): (Severity, String) =
+            switch (die.fault, die.health) {
+            case (.fatal, _): (.error, reset)
+            case (.serious, _): (.risk, reset)
+            case (.passing, _): (.risk, "if the fault lasts, " + reset)
+            case (.degraded, _): (.risk, lookUp)
+            case (.harmless, _) where die.hasOnlyHarmlessCodes: (.info, "")
+            case (_, .alarm) where codes.isEmpty, (_, .critical) where codes.isEmpty:
+                (.risk, lookUp)
+            case (_, .other): (.unknown, lookUp)
+            default: (.warning, lookUp)
+            }
+        report(severity, node, die: die.id, evidence, remedy: remedy)
     }
 
     /// Corrected errors do no harm. Old uncorrectable errors are reported, because such memory often fails again.
@@ -213,13 +223,9 @@ extension Checker {
         "in a container, add the missing device files with --device: /dev/davinci*, /dev/devmm_svm and "
         + "/dev/hisi_hdc. On a host, look in dmesg for the reason why the driver did not make them"
 
-    private static let dieRemedy =
-        "look up the codes in the Health Management Fault Definition for this driver "
-        + "(support.huawei.com). A working die may keep reporting an old fault, so test the die, or "
-        + "remove the node from the cluster. A reset affects every die of the host"
-
     /// On an A3 each die is a PCI function, and there are 16 dies.
-    private mutating func checkCount(_ node: NodeID, _ inventory: NodeInventory, _ dies: [Die]) {
+    private mutating func checkCount(_ node: NodeID, _ found: NodeExamination, _ dies: [Die]) {
+        let inventory = found.inventory
         let isA3 = (inventory.pciFunctions.value ?? []).contains { $0.device == "d803" }
         let functions = (inventory.pciFunctions.value ?? []).reduce(0) { $0 &+ $1.count }
         let expected = Swift.max(
@@ -232,7 +238,7 @@ extension Checker {
         for die in missing {
             let isHidden = functions == expected && !inventory.deviceFiles.contains(die)
             report(
-                .error, node, die: die,
+                dies.count < found.model?.diesOnNode ?? expected ? .error : .risk, node, die: die,
                 "npu-smi lists \(dies.count) dies instead of \(expected)",
                 remedy: isHidden
                     ? Self.deviceFileRemedy

@@ -12,7 +12,7 @@ extension Checker {
         }
         for ping in cluster.pings where ping.isSound == .known(false) {
             report(
-                .error, ping.from, die: ping.die,
+                .risk, ping.from, die: ping.die,
                 "ping of \(ping.address) on \(ping.to): \(ping.text)",
                 remedy:
                     "try hccn_tool -i \(ping.die) -hccs_ping -g address \(ping.address); then look "
@@ -45,7 +45,7 @@ extension Checker {
             let same = servers.filter { $0.pod == pod && $0.index == index }.map(\.node)
             guard same.count > 1 else { continue }
             report(
-                .error, node, "\(names(same)) have the same server index \(index)",
+                .risk, node, "\(names(same)) have the same server index \(index)",
                 remedy: "set distinct server indices in the BMC")
         }
     }
@@ -56,7 +56,7 @@ extension Checker {
         }
         if !dies.isEmpty, dies.allSatisfy({ $0.place.gap == nil }) {
             report(
-                .error, node, "its dies report different super pods or servers",
+                .risk, node, "its dies report different super pods or servers",
                 remedy: "check npu-smi info -t spod-info, and the BMC")
         }
     }
@@ -80,7 +80,7 @@ extension Checker {
                     + "firmware may have different releases")
         case .known(let vnic):
             report(
-                .error, node, die: die.id, "virtual NIC is \(vnic.link)",
+                .risk, node, die: die.id, "virtual NIC is \(vnic.link)",
                 remedy:
                     "look at the HCCS link of the card and at its L1 switch; then the server needs "
                     + "service")

@@ -9,7 +9,7 @@ extension Checker {
             checkHostCache(node, found)
             if let bytes = known(found.inventory.sharedMemoryBytes, on: node), bytes < 64 << 30 {
                 report(
-                    bytes < 8 << 30 ? .error : .warning, node, "/dev/shm has \(bytes >> 30) GiB",
+                    bytes < 8 << 30 ? .risk : .warning, node, "/dev/shm has \(bytes >> 30) GiB",
                     remedy:
                         "mount -o remount,size=128G /dev/shm; in a container, --ipc=host or --shm-size"
                 )

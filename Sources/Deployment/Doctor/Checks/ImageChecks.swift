@@ -18,7 +18,7 @@ extension Checker {
         }
         // Images with equal layers can have different IDs, because of their metadata or the kind of image store.
         compare(
-            Set(images.map(\.value.layers)).count > 1 ? .error : .warning, "image ID",
+            Set(images.map(\.value.layers)).count > 1 ? .risk : .warning, "image ID",
             images.map { ($0.node, $0.value.id) },
             remedy: "copy one image to all nodes: docker save IMAGE | ssh NODE docker load")
         for (node, found) in answered {
@@ -65,9 +65,10 @@ extension Checker {
     /// Part of check 12.
     mutating func checkWeightsOfContainers() {
         for (node, image) in images {
-            guard let first = image.missingWeights.first else { continue }
+            let needed = image.missingWeights.first(where: isReadByEngine)
+            guard let first = needed ?? image.missingWeights.first else { continue }
             report(
-                .error, node,
+                needed == nil ? .warning : .error, node,
                 "the container lacks \(image.missingWeights.count) of the files of the weights, such as \(first)",
                 remedy:
                     "if the files are links, add the directory of their targets to engine.mounts")

@@ -35,7 +35,7 @@ extension Checker {
         guard let name = found.interface, !isLoopback else { return }
         if !carriers.isEmpty, !carriers.contains(where: { $0.name == name }) {
             report(
-                .error, node,
+                .warning, node,
                 "engines use the interface \(name), but \(address) is on \(carriers[0].name)",
                 remedy: "correct `interface` in agent.yaml, or remove it")
         }
@@ -75,8 +75,14 @@ extension Checker {
             let searched = answered.first { $0.node == dial.to }?.found.ports
                 .first { $0.endpoint == dial.endpoint }?.searched
             let filter = "a packet filter on \(dial.to) and between"
+            // Ranks need the ports that they search. They need only some of the others, and none of another group.
+            let isPeer = answered.contains { $0.node == dial.to }
+            let isCutOff = cluster.dials.allSatisfy {
+                ($0.from, $0.to) != (dial.from, dial.to) || $0.failure != nil
+            }
             report(
-                .error, dial.from,
+                !cluster.isOneGroup || isPeer && (searched != nil || isCutOff) ? .error : .warning,
+                dial.from,
                 "cannot reach \(dial.endpoint) of \(dial.to)"
                     + (searched.map { " (\($0))" } ?? "") + ": \(failure)",
                 remedy: searched.map { "look for \(filter): all of \($0.range) must be open" }

@@ -23,6 +23,7 @@ extension Checker {
                 switch version(found.inventory.software) {
                 case .known(let value): values.append((node, value))
                 case .unknown(let gap) where gap.kind == .notInstalled:
+                    // The software may be there without the file that has its version.
                     values.append((node, Self.notInstalled))
                 case .unknown(let gap):
                     report(
@@ -30,8 +31,14 @@ extension Checker {
                         remedy: gap.complaint?.remedy ?? "")
                 }
             }
+            let known = values.filter { $0.value != Self.notInstalled }
+            // HCCL refuses a rank with another version of itself (EI0008).
+            let isRefused = ["CANN", "HCCL"].contains(name) && !Common(known).isEqual
+            let isRisk =
+                !["python", "memfabric-hybrid"].contains(name)
+                && !(name == "firmware" && Common(known).isEqual)
             compare(
-                ["python", "memfabric-hybrid"].contains(name) ? .warning : .error, name, values,
+                isRefused ? .error : isRisk ? .risk : .warning, name, isRefused ? known : values,
                 remedy: "install the version of the other nodes; driver and firmware must match")
             if !values.isEmpty, values.allSatisfy({ $0.value == Self.notInstalled }) {
                 missing.append(name)
@@ -44,7 +51,7 @@ extension Checker {
         {
             missing.remove(at: sglang)
             report(
-                .error, nil,
+                .warning, nil,
                 "sglang was not found\(place), and the engine is sglang",
                 remedy:
                     "install it for the Python in the command of the profile, or name a Python that has it "
@@ -58,14 +65,14 @@ extension Checker {
         return summary.joined(separator: ", ")
     }
 
-    private static let notInstalled = "not installed"
+    private static let notInstalled = "not found"
 
     /// Not every deployment needs these packages, so all nodes may lack them.
     private mutating func compareKernelPackages() {
         for name in ["sgl-kernel-npu", "deep-ep", "triton-ascend", "transformers"] {
             let versions = values(\.inventory.software).filter { $0.value.python.gap == nil }
             compare(
-                name == "transformers" ? .warning : .error, name,
+                name == "transformers" ? .warning : .risk, name,
                 versions.map { ($0.node, $0.value.package(name) ?? Self.notInstalled) },
                 remedy: "install the version of the other nodes")
         }
@@ -149,7 +156,8 @@ extension Checker {
             "run glm-agent weights copy --from NODE with a node that has the right files, and remove surplus files"
         compare(
             .error, "config.json",
-            digests.map { ($0.node, $0.value.configurationHash.value ?? "not readable") },
+            digests.compactMap { node, digest in digest.configurationHash.value.map { (node, $0) }
+            },
             shown: { String($0.prefix(16)) }, remedy: remedy)
         compareFiles(digests, remedy: remedy)
         guard let first = digests.first?.value else { return "" }
@@ -180,12 +188,21 @@ extension Checker {
             }
         }
         let files = Set(lists.flatMap(\.files.keys)).subtracting(["config.json"]).sorted()
-        for (_, names) in files.grouped(by: { Common(values($0)).parties.map(\.nodes) }) {
+        // A file that is missing is an error of `checkContents`, if the engine needs it. But SGLang may load every shard that it finds.
+        func severity(_ name: String) -> Severity {
+            let isEverywhere = lists.allSatisfy { $0.files[name] != nil }
+            return name.hasSuffix(".safetensors") || isEverywhere && isReadByEngine(name)
+                ? .error : .warning
+        }
+        let alike = files.grouped(by: severity).flatMap {
+            $0.members.grouped { Common(values($0)).parties.map(\.nodes) }.map(\.members)
+        }
+        for names in alike {
             let others =
                 names.dropFirst().prefix(3).joined(separator: ", ")
                 + (names.count > 4 ? " and \(names.count - 4) more" : "")
             let subject = names[0] + (others.isEmpty ? "" : " (also different: \(others))")
-            compare(.error, subject, values(names[0]), remedy: remedy)
+            compare(severity(names[0]), subject, values(names[0]), remedy: remedy)
         }
     }
 
@@ -243,4 +260,16 @@ extension SoftwareVersions {
     fileprivate func version(of name: String) -> Fact<String> {
         package(name).map { .known($0) } ?? .unknown(python.gap ?? Gap(.notInstalled, name, ""))
     }
+}
+
+/// Whether this file of a model decides what an engine computes: a shard, an index, or a file of the tokenizer, the configuration or
+/// the quantization.
+func isReadByEngine(_ name: String) -> Bool {
+    let names = [
+        "config.json", "generation_config.json", "quant_model_description.json", "tokenizer.json",
+        "tokenizer.model",
+        "tokenizer_config.json", "vocab.json", "merges.txt",
+    ]
+    return names.contains(name)
+        || [".safetensors", ".safetensors.index.json"].contains(where: name.hasSuffix)
 }

@@ -34,7 +34,8 @@ extension EndReason {
         case .removed: "it was removed from the deployment"
         case .workersChanged:
             "its workers have changed, and this router takes them only at its start"
-        case .drained(let place): "\(place.holder), is drained"
+        case .drained(let place, false): "\(place.holder), is drained"
+        case .drained(let place, true): "\(place.holder), has a die with a serious fault"
 
         case .softwareChanged(let node): "the software on \(node) has changed since its examination"
         case .launchLost: "its launch was lost when nodes lost their state"

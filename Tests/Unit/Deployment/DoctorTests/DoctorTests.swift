@@ -50,7 +50,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
 
     static let all = [
         NodeFault(
-            .holders, .error, "inventory.holders",
+            .holders, .risk, "inventory.holders",
             [["pid": 4711, "name": "python3", "command": "x", "devices": ["davinci5"]]],
             "held by process 4711 (python3)", dies: [5]),
         NodeFault(
@@ -64,7 +64,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         NodeFault(.holders, .unknown, "inventory.holders", gap, "the tool: gave no answer"),
         NodeFault(.interface, .error, "address", "10.20.0.9", "no interface has the address"),
         NodeFault(.interface, .error, "inventory.interfaces.0.up", false, "is down"),
-        NodeFault(.interface, .error, "interface", "eth1", "engines use the interface eth1"),
+        NodeFault(.interface, .warning, "interface", "eth1", "engines use the interface eth1"),
         NodeFault(
             .interface, .error, "floating",
             ["address": "10.9.0.9", "hardware_addresses": [], "answers": []],
@@ -94,14 +94,14 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
             .ports, .warning, "inventory.kernel.reserved_ports", [], "60000-60031"),
         NodeFault(.ports, .unknown, "inventory.kernel.ephemeral_ports", gap, "gave no answer"),
         NodeFault(
-            .fabric, .error, "inventory.dies.3.fabric.vnic.link", "DOWN", "virtual NIC is DOWN",
+            .fabric, .risk, "inventory.dies.3.fabric.vnic.link", "DOWN", "virtual NIC is DOWN",
             dies: [3]),
         NodeFault(
             .fabric, .unknown, "inventory.dies.3.fabric.vnic", gap, "gave no answer", dies: [3]),
         NodeFault(
             .fabric, .unknown, "inventory.dies.7.place", gap, "super pod is unknown", dies: [7]),
         NodeFault(
-            .fabric, .error, "inventory.dies.7.place.super_pod_id", 4,
+            .fabric, .risk, "inventory.dies.7.place.super_pod_id", 4,
             "different super pods or servers"),
         NodeFault(
             .tls, .error, "inventory.dies.2.fabric.tls", true, "TLS switch is on", dies: [2]),
@@ -109,16 +109,16 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         NodeFault(
             .versions, .error, "inventory.software.cann.0.version", "9.0.0",
             "CANN: 9.0.0, while most have 8.5.1"),
-        NodeFault(.versions, .error, "inventory.software.driver", "24.1", "driver: 24.1"),
+        NodeFault(.versions, .risk, "inventory.software.driver", "24.1", "driver: 24.1"),
         NodeFault(
             .versions, .error, "inventory.software.driver", "24.1.rc1",
             "driver 24.1.rc1 is too old"),
         NodeFault(.versions, .unknown, "inventory.software.firmware", gap, "firmware: the tool"),
         NodeFault(
-            .versions, .error, "inventory.software.python",
+            .versions, .risk, "inventory.software.python",
             [["name": "torch_npu", "version": "1"]],
-            "sglang: not installed, while most have 1.0"),
-        NodeFault(.dies, .error, "inventory.dies.5.health", "Alarm", "health is Alarm", dies: [5]),
+            "sglang: not found, while most have 1.0"),
+        NodeFault(.dies, .risk, "inventory.dies.5.health", "Alarm", "health is Alarm", dies: [5]),
         NodeFault(.dies, .warning, "inventory.dies.5.health", "Warning", "is Warning", dies: [5]),
         NodeFault(.dies, .unknown, "inventory.dies.5.health", "UNKNOWN", "UNKNOWN", dies: [5]),
         NodeFault(
@@ -126,18 +126,24 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
             "lists 16 dies instead of 17", dies: [16]),
         NodeFault(
             .holders, .unknown, "inventory.unread_processes", [gap], "the tool: gave no answer"),
-        NodeFault(.dies, .error, "inventory.dies", gap, "gave no answer"),
-        NodeFault(.holders, .error, "inventory.dies", gap, "gave no answer"),
-        NodeFault(.dies, .error, "inventory.dies", refused, "ret is -8005"),
-        NodeFault(.holders, .error, "inventory.dies", refused, "ret is -8005"),
+        NodeFault(.dies, .risk, "inventory.dies", gap, "gave no answer"),
+        NodeFault(.holders, .risk, "inventory.dies", gap, "gave no answer"),
+        NodeFault(.dies, .risk, "inventory.dies", refused, "ret is -8005"),
+        NodeFault(.holders, .risk, "inventory.dies", refused, "ret is -8005"),
         NodeFault(.dies, .unknown, "inventory.dies", forbidden, "Permission denied"),
         NodeFault(
             .holders, .info, "inventory.holders",
             [["pid": 99, "name": "monitor", "command": "x", "devices": ["davinci_manager"]]],
             "davinci_manager held by process 99 (monitor)"),
         NodeFault(
-            .dies, .warning, "inventory.dies.5.error_codes", ["81078603"],
-            "health is OK, but npu-smi reports: 81078603", dies: [5]),
+            .dies, .info, "inventory.dies.5.error_codes", ["81078603"], "health is OK: 81078603",
+            dies: [5]),
+        NodeFault(
+            .dies, .risk, "inventory.dies.5.error_codes", ["80E18402"], "health is OK: 80E18402",
+            dies: [5]),
+        NodeFault(
+            .versions, .warning, "inventory.software.firmware", missing, "firmware: not found"),
+        NodeFault(.versions, .risk, "inventory.software.hccl", missing, "HCCL: not found"),
         NodeFault(
             .dies, .warning, "inventory.dies.5.ecc.uncorrected", 2,
             "since the boot, ECC could not correct 2 memory errors", dies: [5]),
@@ -164,7 +170,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
             .store, .error, "shards.0.environment.0.value", "tcp://10.20.0.2:26670",
             "ASCEND_MF_STORE_URL: tcp://10.20.0.2:26670, while most"),
         NodeFault(.limits, .warning, "inventory.shared_memory_bytes", 17_179_869_184, "16 GiB"),
-        NodeFault(.limits, .error, "inventory.shared_memory_bytes", 67_108_864, "0 GiB"),
+        NodeFault(.limits, .risk, "inventory.shared_memory_bytes", 67_108_864, "0 GiB"),
         NodeFault(
             .limits, .warning, "inventory.open_files", ["soft": 1024, "hard": 1024], "to 1024"),
         NodeFault(

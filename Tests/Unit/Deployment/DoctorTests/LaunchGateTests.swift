@@ -11,9 +11,12 @@ import Testing
         DoctorReport(of: try Healthy.cluster(path, value))
     }
 
-    private func alarms() throws -> DoctorReport {
+    private func alarms(_ codes: JSONValue = ["80E18402"], health: JSONValue = "Alarm") throws
+        -> DoctorReport
+    {
         let node = [5, 6].reduce(try Healthy.node(1).json) { json, die in
-            json.setting(["inventory", "dies", "\(die)", "health"], to: "Alarm")
+            json.setting(["inventory", "dies", "\(die)", "health"], to: health)
+                .setting(["inventory", "dies", "\(die)", "error_codes"], to: codes)
         }
         let examined = ExaminedNode(NodeID("node-1"), .examined(try NodeExamination(json: node)))
         return DoctorReport(of: ClusterExamination(nodes: [examined]))
@@ -22,11 +25,49 @@ import Testing
     @Test func `an error prevents the launch and is reported with node, die, evidence and remedy`()
         throws
     {
-        let gate = try doctorReport("inventory.dies.5.health", "Alarm").gate()
-        #expect(gate.map(\.effect) == [.blocks])
-        #expect(gate[0].node == NodeID("node-3") && gate[0].dies == [DieID(5)])
-        #expect(gate[0].check == .dies && gate[0].text == "die 5 health is Alarm")
-        #expect(!gate[0].remedy.isEmpty)
+        let gate = try alarms().gate()
+        #expect(gate.map(\.effect) == [.blocks, .blocks])
+        #expect(gate[0].node == NodeID("node-1") && gate[0].dies == [DieID(5)])
+        #expect(gate[0].check == .dies && gate[0].text == "die 5 health is Alarm: 80E18402")
+        #expect(gate[0].remedy.contains("npu-smi set -t reset -i 2 -c 1 -m 1"))
+    }
+
+    @Test(arguments: [
+        (["A4025021"], Severity.info), (["81078605"], .risk), (["8f180220"], .risk),
+        (["0x80CB8009"], .risk),
+        (["8C084E00"], .risk), (["A4025021", "8C03A000"], .error), (["12345678"], .warning),
+        (["A4025021", "12345678"], .warning),
+    ])
+    func `the codes of a die decide, and not the word for its health`(
+        codes: [String], severity: Severity
+    ) throws {
+        for health in ["Warning", "Critical"] {
+            #expect(try alarms(codes.json, health: health.json).worst(of: .dies) == severity)
+        }
+    }
+
+    @Test(arguments: [
+        ("nohup.out", Severity.warning), ("README.md", .warning), ("tokenizer.model", .warning),
+        ("z.safetensors", .error),
+    ])
+    func `a surplus file prevents a launch only if it is a shard`(name: String, severity: Severity)
+        throws
+    {
+        var files = try #require(try Healthy.node(3).inventory.weights.value?.files)
+        files.append(.init(name: name, bytes: 7, fingerprint: "ee"))
+        #expect(
+            try doctorReport("inventory.weights.files", files.json).worst(of: .weights) == severity)
+    }
+
+    @Test func `one closed port does not prevent a launch, but a node that is cut off does`() throws
+    {
+        func blocks(_ failures: [String?]) throws -> Bool {
+            let cluster = ClusterExamination(
+                nodes: try Healthy.cluster().nodes, dials: failures.map(Healthy.dial),
+                isOneGroup: true)
+            return cluster.gate(accepting: []).contains { $0.effect == .blocks }
+        }
+        #expect(try !blocks(["timed out", nil]) && blocks(["timed out", "timed out"]))
     }
 
     @Test func `a warning does not prevent the launch`() throws {
@@ -39,14 +80,11 @@ import Testing
         #expect(!gate.isEmpty && gate.allSatisfy { $0.effect == .unknown })
     }
 
-    @Test func `an npu-smi that the driver refuses prevents the launch unless that is accepted`()
-        throws
-    {
+    @Test func `an npu-smi that the driver refuses is a risk unless that is accepted`() throws {
         let blind = try doctorReport("inventory.dies", NodeFault.refused)
-        let blocking = blind.gate().filter { $0.effect == .blocks }
-        #expect(Set(blocking.map(\.check)) == [.holders, .dies])
+        #expect(blind.gate().filter { $0.effect != .unknown }.map(\.effect) == [.risk, .risk])
         let accepted = [AcceptedFinding(check: .holders), AcceptedFinding(check: .dies)]
-        #expect(!blind.gate(accepting: accepted).contains { $0.effect == .blocks })
+        #expect(!blind.gate(accepting: accepted).contains { $0.effect == .risk })
     }
 
     @Test func `a wrong clock does not prevent the launch`() throws {
