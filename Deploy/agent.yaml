@@ -157,8 +157,8 @@ model_path: /data/glm-5.1-w4a8
 # host_root: /
 
 # timing:
-#   load_limit: 45m          # how long an engine may load
-#   load_stall: 10m          # how long a load may make no progress, according to the log of the engine
+#   load_limit: 45m          # a longer load gets a warning in the status, and continues
+#   load_stall: 10m          # how long a load may make no progress: no log step, no reading, no compiler
 #   drain_timeout: 15m       # how long a group that an order replaces or stops may take to finish its requests
 #   stop_grace: 20s          # the time between SIGTERM and SIGKILL after a failure, and with --at-once
 #   obstacle_limit: 5m       # how long an error may delay a start before status asks for an operator

@@ -1,6 +1,7 @@
 // The processes of the shards on this host, including those of an earlier run of the agent. Their events are inputs of
 // the node machine.
 
+import ClusterState
 import Host
 import Profiles
 import Glibc
@@ -17,6 +18,7 @@ import WireProtocol
 /// Starts, adopts and stops shards.
 final class ShardRunner {
     private static let abandonedInterval = Duration.seconds(2)
+    private static let workInterval = Duration.seconds(5)
 
     let logs: ShardLogs
     private let driver: NodeDriver
@@ -36,6 +38,8 @@ final class ShardRunner {
     /// The names of shards that run here without a record.
     private var abandoned: Set<String> = []
     private var abandonedTimer: LoopTimer?
+    /// The next observation of each shard that loads.
+    private var workTimers: [ShardID: LoopTimer] = [:]
     /// Whether an engine was adopted, and the host settings were not checked since.
     var needsTuning = false
 
@@ -140,10 +144,27 @@ final class ShardRunner {
     private func runs(_ shard: ShardID, _ processID: Int32?, _ input: ShardInput) {
         driver.give(.shard(shard, input))
         logs.watch.follow(shard, processID: processID)
+        if let processID { watchWork(of: shard, below: processID, LoadWork()) }
         markKnown(shard)
     }
 
+    /// Reports the work of a shard's processes until its generation serves.
+    private func watchWork(of shard: ShardID, below root: Int32, _ known: LoadWork) {
+        workTimers[shard] = driver.loop.after(Self.workInterval) { [weak self] in
+            self?.queue.compute({ ProcessWork.ofTree(root) }) { processes in
+                guard let self, self.workTimers.removeValue(forKey: shard) != nil,
+                    self.driver.machine.state.instance(shard.id)?.hasServed != true
+                else { return }
+                var work = known
+                let hasMoved = work.saw(processes, after: Self.workInterval)
+                self.watchWork(of: shard, below: root, work)
+                if hasMoved { self.driver.give(.shard(shard, .worked)) }
+            }
+        }
+    }
+
     private func ended(_ shard: ShardID, _ input: ShardInput) {
+        workTimers[shard] = nil
         noteLingering(shard, nil)
         logs.watch.finish(shard) { [weak self] in
             self?.driver.give(.shard(shard, input))

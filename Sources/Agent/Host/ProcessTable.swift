@@ -17,6 +17,9 @@ public struct ProcessEntry: Hashable, Sendable {
     public let threadCount: Int
     /// The CPU time used, in clock ticks.
     public let ticksUsed: UInt64
+    /// The page faults that the memory has served, and those that have waited for the storage.
+    let minorFaults: UInt64
+    let majorFaults: UInt64
     /// The short name that the kernel shows.
     public let name: String
 
@@ -52,6 +55,7 @@ public struct ProcessEntry: Hashable, Sendable {
         state = fields[0]
         threadCount = threads
         ticksUsed = user &+ system
+        (minorFaults, majorFaults) = (UInt64(fields[7]) ?? 0, UInt64(fields[9]) ?? 0)
         name = String(decoding: text[open + 1..<close], as: UTF8.self)
     }
 

@@ -39,7 +39,7 @@ extension ShardReport: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
             shard, state, processID, since, reason, logTail, endedAt, progress, formerCluster,
-            blocked, address, workers)
+            blocked, address, workers, work)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -53,6 +53,7 @@ extension ShardReport: CBORRecord {
         blocked = try fields.next()
         address = try fields.next()
         workers = try fields.next()
+        work = try fields.next()
     }
 }
 

@@ -56,7 +56,7 @@ extension GroupMachine {
         }
         let reason = EndReason.nodeLost(
             wait.rank.place, hostAnswers: wait.rank.hostAnswers(at: now),
-            stalledFor: wait.isStuck ? policy.loadStall : nil)
+            stalledFor: wait.stalledFor)
         return end(EndCause(reason))
     }
 
@@ -107,7 +107,8 @@ extension GroupMachine {
         /// When the generation ends at the latest, if its ranks make no further progress.
         let limit: Instant
         let kind: AbsenceWait
-        var isStuck = false
+        /// Set if the wait ends because the load makes no progress.
+        var stalledFor: Duration?
     }
 
     /// The waiting time for a generation that has served. If something accepts connections at rank 0 but does not
@@ -130,7 +131,7 @@ extension GroupMachine {
 
     /// The waiting time for a generation that is still loading. A loading engine does not answer, so its silence means
     /// nothing. If the host reports that only the agent is gone, the group waits as if the agent were there: while the
-    /// reachable ranks make progress, up to the load limit. If the host does not answer either, the limit is the one
+    /// reachable ranks make progress. If the host does not answer either, the limit is the one
     /// for an unresponsive engine.
     private mutating func loadWait(
         for lost: RankView, _ view: GroupView, _ suspected: Instant, at now: Instant
@@ -139,22 +140,16 @@ extension GroupMachine {
         let silent =
             max(since, lost.hostAnsweredAt ?? since)
             + (view.isAwaited ? policy.stableView : policy.unresponsiveAfter)
-        let heard = view.ranks.filter { $0.absentSince == nil }
-        let moved = max(movedAt ?? suspected, suspected)
-        let stalls = heard.laggard.map { _ in moved + policy.loadStall }
-        let limit = min(suspected + policy.loadLimit, stalls ?? suspected + policy.loadLimit)
+        let patience = stallLimit(of: view.ranks.filter { $0.absentSince == nil })
+        let limit = max(movedAt ?? suspected, suspected) + patience
+        let (gate, stalledFor) = (min(silent, limit), silent > limit ? patience : nil)
         guard lost.hostAnswers(at: now) else {
-            let gate = min(silent, limit)
             return Wait(
-                rank: lost, gate: gate, limit: gate,
-                kind: .hostSilent,
-                isStuck: silent > limit)
+                rank: lost, gate: gate, limit: gate, kind: .hostSilent, stalledFor: stalledFor)
         }
         decideAgain(at: now + RankView.hostAnswerLifetime)
         return Wait(
-            rank: lost, gate: min(silent, limit), limit: limit,
-            kind: stalls == nil ? .loadLimit : .loadProgress,
-            isStuck: stalls == limit)
+            rank: lost, gate: gate, limit: limit, kind: .loadProgress, stalledFor: stalledFor)
     }
 
     /// Whether to probe the engine now. The interval is short enough for two probes while an answer is valid. A probe
@@ -193,15 +188,18 @@ extension GroupMachine {
 }
 
 extension [RankView] {
-    /// The rank with the least loading progress. Nil if missing progress means nothing: before any log shows progress,
-    /// before all ranks are loading, and when rank 0 warms up, which SGLang limits itself.
-    var laggard: RankView? {
+    /// Whether a load of these ranks must show progress often. That is not so before any log shows a phase, because the
+    /// processes may run out of sight. Nor is it before all ranks load, and in the warm-up, when only the dies may work.
+    var showProgress: Bool {
         let master = first { $0.rank == .master }
-        guard contains(where: { $0.report?.progress != nil }),
-            allSatisfy({ $0.report?.state == .loading }),
-            master?.report?.progress.map({ $0.phase < .warmup }) ?? true
-        else { return nil }
-        return self.min { one, other in
+        return contains { $0.report?.progress != nil }
+            && allSatisfy { $0.report?.state == .loading }
+            && master?.report?.progress.map { $0.phase < .warmup } ?? true
+    }
+
+    /// The rank with the least loading progress.
+    var laggard: RankView? {
+        self.min { one, other in
             guard let other = other.report?.progress else { return false }
             guard let one = one.report?.progress else { return true }
             return (one.phase, one.fraction ?? 0) < (other.phase, other.fraction ?? 0)

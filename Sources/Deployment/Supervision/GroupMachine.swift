@@ -12,11 +12,9 @@ public struct GroupMachine: Hashable, Sendable {
 
     private var firstFailureSeen: Instant?
     private var servingSince: Instant?
-    /// When a load timeout was first reported for a generation that has served.
-    private var lateTimeoutSeen: Instant?
 
-    /// The loading progress of each rank at the last change.
-    private var loads: [LoadingProgress?] = []
+    /// What each rank had reported of its load at the last change.
+    private var loads: [RankLoad] = []
     private(set) var movedAt: Instant?
     private(set) var masterAnswered: Instant?
     var masterAsked: Instant?
@@ -40,7 +38,6 @@ public struct GroupMachine: Hashable, Sendable {
     /// The leader's node was suspended for `pause`. This time does not count for any limit.
     public mutating func slept(for pause: Duration) {
         movedAt = movedAt.map { $0 + pause }
-        lateTimeoutSeen = lateTimeoutSeen.map { $0 + pause }
         suspectedSince = suspectedSince.map { $0 + pause }
         doubtedSince = doubtedSince.map { $0 + pause }
         masterAnswered = masterAnswered.map { $0 + pause }
@@ -69,8 +66,7 @@ public struct GroupMachine: Hashable, Sendable {
         }
         let view = view.withoutOverruledProbe
         if let stuck = view.ranks.first(where: { $0.report?.state == .unresponsive }) {
-            return awaitNextProbe(of: stuck, view, at: now)
-                ?? end(cause(ofHang: stuck, in: view, absent: absent, at: now))
+            return end(cause(ofHang: stuck, in: view, absent: absent, at: now))
         }
         if !absent.isEmpty { return decideAbsent(view, absent, at: now) }
         (suspectedSince, doubtedSince, hasProbeFailed) = (nil, nil, false)
@@ -84,65 +80,58 @@ public struct GroupMachine: Hashable, Sendable {
             servingSince = nil
             return decideStarting(view, at: now)
         }
+        movedAt = nil
         return decideServing(view, master, at: now)
     }
 
-    /// A load may end just after its limit, and the report of the timeout may arrive after that. It proves nothing against an
-    /// engine that has answered since, unless it lasts.
-    private mutating func awaitNextProbe(of rank: RankView, _ view: GroupView, at now: Instant)
-        -> GroupDecision?
-    {
-        guard view.hasServed, case .loadTimedOut = rank.report?.reason else { return nil }
-        let since = lateTimeoutSeen ?? now
-        lateTimeoutSeen = since
-        let limit = since + policy.livenessInterval + policy.probeLimit
-        guard now < limit else { return nil }
-        decideAgain(at: limit)
-        var decision = GroupDecision(.degraded, .rank(rank.problem))
-        decision.answers = .unknown
-        return decision
-    }
-
-    /// Decides while the group loads. Loading continues while any rank makes progress, up to the load limit, which each
-    /// node enforces itself. The limit is never extended, because operators rely on the configured value. If loading
-    /// made progress and then stops, the group is stuck.
+    /// Decides while the group loads. The load continues while any rank makes progress, however long that takes.
     private mutating func decideStarting(_ view: GroupView, at now: Instant) -> GroupDecision {
         var starting = GroupDecision(.starting, startingReason(view))
+        let master = view.ranks.first?.report
         // A restarted agent may have found an engine that already serves.
-        starting.answers = view.ranks.first?.report?.isUnasked == true ? .unknown : .no
-        noteLoads(view, at: now)
-        guard let stuck = view.ranks.laggard, let movedAt else { return starting }
-        let limit = movedAt + policy.loadStall
-        guard limit <= now else {
-            return decideStalledLoad(starting, stuck, since: movedAt, at: now)
-        }
-        let culprit = view.ranks.blocked ?? stuck
-        let reason = EndReason.loadStalled(
-            culprit.place, culprit.report?.progress, culprit.report?.blocked, for: policy.loadStall)
-        return end(EndCause(reason, logTail: culprit.logTail))
-    }
-
-    /// After half the limit without progress, reports this and asks for a check of all logs.
-    private mutating func decideStalledLoad(
-        _ starting: GroupDecision, _ stuck: RankView, since moved: Instant, at now: Instant
-    ) -> GroupDecision {
-        let limit = moved + policy.loadStall
-        let warnAt = moved + policy.loadStall / 2
-        guard warnAt <= now else {
-            decideAgain(at: warnAt)
+        starting.answers = master?.isUnasked == true ? .unknown : .no
+        guard master?.state == .loading, master?.reason != .deploymentUnknown,
+            let stuck = view.ranks.laggard
+        else {
+            movedAt = nil
             return starting
         }
-        decideAgain(at: limit)
+        let (moved, patience) = (noteLoads(view, at: now), stallLimit(of: view.ranks))
+        guard now < moved + patience else {
+            let culprit = view.ranks.blocked ?? stuck
+            let reason = EndReason.loadStalled(
+                culprit.place, culprit.report?.progress, culprit.report?.blocked, for: patience)
+            return end(EndCause(reason, logTail: culprit.logTail))
+        }
+        // The warning also makes the nodes read the logs of CANN.
+        let warnAt = moved + (view.ranks.showProgress ? patience / 2 : patience)
+        decideAgain(at: now < warnAt ? warnAt : moved + patience)
+        guard warnAt <= now else { return starting }
         var decision = GroupDecision(.degraded, .stalled(stuck.place, stuck.report?.progress))
-        decision.until = limit
+        decision.until = moved + patience
         return decision
     }
 
-    mutating func noteLoads(_ view: GroupView, at now: Instant) {
-        let loads = view.ranks.map { $0.report?.progress }
-        guard loads != self.loads || movedAt == nil else { return }
-        self.loads = loads
-        movedAt = now
+    /// How long these ranks may make no progress. The longer time outlasts SGLang's own limit for a warm-up, 30 minutes.
+    func stallLimit(of ranks: [RankView]) -> Duration {
+        policy.loadStall * (ranks.showProgress ? 1 : 5)
+    }
+
+    private struct RankLoad: Hashable, Sendable {
+        let state: ShardState?
+        let progress: LoadingProgress?
+        let work: Int?
+    }
+
+    /// - Returns: when a rank last made progress.
+    @discardableResult
+    mutating func noteLoads(_ view: GroupView, at now: Instant) -> Instant {
+        let loads = view.ranks.map {
+            RankLoad(state: $0.report?.state, progress: $0.report?.progress, work: $0.report?.work)
+        }
+        if let movedAt, loads == self.loads { return movedAt }
+        (self.loads, movedAt) = (loads, now)
+        return now
     }
 
     private mutating func decideServing(_ view: GroupView, _ master: RankView, at now: Instant)

@@ -36,8 +36,8 @@ public enum AbsenceWait: String, Codable, Hashable, Sendable, CaseIterable {
     case probing, engineSilent
     /// The engine loads, and the host does not answer.
     case hostSilent
-    /// The engine loads, and only the agent is gone. The load limit ends the wait, or else a lack of progress.
-    case loadLimit, loadProgress
+    /// The engine loads, and only the agent is gone. A lack of progress ends the wait.
+    case loadProgress
 }
 
 /// What a group waits for, before a launch or before a change ends its generation.

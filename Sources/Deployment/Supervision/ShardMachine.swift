@@ -30,6 +30,8 @@ public enum ShardInput: Hashable, Sendable {
     case address(AddressState)
     /// The log shows loading progress.
     case progressed(LoadingProgress)
+    /// Its processes have read data, touched new memory or compiled.
+    case worked
     /// The generation of the shard has ended.
     case end
     case tick
@@ -168,6 +170,7 @@ public struct ShardMachine: Hashable, Sendable {
         case .progressed(let progress):
             report.progress = isWarmingUp ? progress.inWarmup : progress
             if progress.phase == .ready, loggedReadyAt == nil { loggedReadyAt = now }
+        case .worked: if report.state == .loading { report.work += 1 }
         case .end: end(into: &actions)
         case .tick: tick(at: now, into: &actions)
         }
@@ -287,9 +290,9 @@ public struct ShardMachine: Hashable, Sendable {
             if case .starting = result { warmsUp() }
             nextDeadline = now + policy.readinessInterval
             if let since = loadingSince, now - since >= policy.loadLimit {
-                report.state = .unresponsive
-                report.reason = .loadTimedOut(after: policy.loadLimit, result)
-            } else if let since = loggedReadyAt, now - since >= policy.unresponsiveAfter {
+                report.reason = .loadsLong(over: policy.loadLimit, result)
+            }
+            if let since = loggedReadyAt, now - since >= policy.unresponsiveAfter {
                 report.state = .unresponsive
                 report.reason = .servesOnlyInLog(for: (now - since).flooredToSeconds, result)
             }

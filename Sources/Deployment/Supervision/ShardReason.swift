@@ -25,8 +25,8 @@ public enum ShardReason: Codable, Hashable, Sendable {
     case deploymentUnknown
     /// The shard loads, and its last probe showed that it does not serve yet.
     case notServingYet(ProbeResult)
-    /// The shard does not serve after the load limit.
-    case loadTimedOut(after: Duration, ProbeResult)
+    /// The same, after the load limit. This is only a warning.
+    case loadsLong(over: Duration, ProbeResult)
     /// The log says that the engine serves, but no probe has succeeded since.
     case servesOnlyInLog(for: Duration, ProbeResult)
     /// The engine has served, and its probes fail.

@@ -114,6 +114,8 @@ public struct ShardReport: Hashable, Sendable {
     public var endedAt: EndTime?
     /// The loading progress. Nil if the shard is not loading or its log shows no progress.
     public var progress: LoadingProgress?
+    /// Increases while the processes of a loading shard read, touch new memory or compile.
+    public var work = 0
     /// The cluster that launched the shard, if it is a former cluster whose engines were not adopted.
     public var formerCluster: ClusterNumber?
     /// Its processes that are stopped or stuck in the kernel.
@@ -140,7 +142,10 @@ public struct ShardReport: Hashable, Sendable {
 
     /// Whether an agent has adopted the engine and has not got any answer from it yet.
     var isUnasked: Bool {
-        if case .notServingYet = reason { false } else { state == .loading }
+        switch reason {
+        case .notServingYet, .loadsLong: false
+        default: state == .loading
+        }
     }
 
     /// Whether rank 0 answers, and nothing is wrong with it.

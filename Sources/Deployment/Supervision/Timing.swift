@@ -5,9 +5,9 @@ public import Base
 
 /// The setting `timing`.
 public struct Timing: Hashable, Sendable {
-    /// How long a shard may take from its start until it serves.
+    /// A load that lasts longer gets a warning. It continues.
     public var loadLimit: Duration = .seconds(45 * 60)
-    /// How long loading may make no progress on any rank of the group, after it made some.
+    /// How long loading may make no progress on any rank of the group.
     public var loadStall: Duration = .seconds(600)
     /// How long a shard may take to end after SIGTERM. Then it gets SIGKILL.
     public var stopGrace: Duration = .seconds(20)

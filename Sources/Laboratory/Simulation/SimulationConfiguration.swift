@@ -81,7 +81,8 @@ public struct SimulationConfiguration: Sendable {
         timing.restartBudget = Timing.budgetRange.upperBound
         timing.stableView = ClusterSimulation.stableView
         timing.unresponsiveAfter = .seconds(5)
-        timing.loadLimit = ClusterSimulation.loadLimit
+        // A simulated engine shows no progress, so it gets five times this setting.
+        timing.loadStall = ClusterSimulation.loadLimit / 5
         timing.stopGrace = .seconds(3)
         timing.drainTimeout = .seconds(6)
         timing.planGrace = .seconds(8)

@@ -152,6 +152,7 @@ extension EndToEnd {
                 let text = ended?.text("text") ?? ""
                 #expect(
                     text.contains("rank 1 on node-4 is stuck while loading: weights"), "\(text)")
+                #expect(text.contains("load_stall"))
             }
         }
 

@@ -307,7 +307,7 @@ import Testing
     @Test func `a drain waits if another role needs the nodes of the successor`() throws {
         var cluster = try settled(.onePrefill, nodes: 6) {
             $0.neverLoads = { $0.group.name == "decode-0" && $0.generation > Generation(1) }
-            $0.deployment.policy.timing.loadLimit = .seconds(600)
+            $0.deployment.policy.timing.loadStall = .seconds(600)
         }
         let old = cluster.processes(of: "decode-0")
         for node in ["node-3", "node-4"] { try order("drain \(node)", &cluster) }
@@ -320,7 +320,7 @@ import Testing
     @Test func `the failure of a predecessor is an unplanned outage`() throws {
         var cluster = try settled(.onePrefill, nodes: 6) {
             $0.neverLoads = { $0.group.name == "decode-0" && $0.generation > Generation(1) }
-            $0.deployment.policy.timing.loadLimit = .seconds(600)
+            $0.deployment.policy.timing.loadStall = .seconds(600)
         }
         let old = try cluster.nodes(of: "decode-0")
         try order("change decode", &cluster)

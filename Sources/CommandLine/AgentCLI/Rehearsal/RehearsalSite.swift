@@ -87,7 +87,7 @@ struct RehearsalSite {
             overrides:
               environment: {GLM_REHEARSAL_LOAD_SECONDS: 1}
             \(router)timing:
-              load_limit: 60s
+              load_stall: 60s
               stop_grace: 5s
               stable_view: 3s
               backoff_initial: 500ms

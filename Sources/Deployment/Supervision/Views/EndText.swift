@@ -55,7 +55,7 @@ extension EndReason {
     }
 
     private static func stall(_ time: Duration) -> String {
-        "no rank has made progress for \(time.wholeSeconds)"
+        "no rank has made progress for \(time.wholeSeconds) (`timing.load_stall` sets the limit)"
     }
 
     private static func loss(_ place: RankPlace, _ hostAnswers: Bool) -> String {

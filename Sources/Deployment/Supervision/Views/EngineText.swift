@@ -67,8 +67,8 @@ extension ShardReason {
     fileprivate var withoutEngineText: ShardReason {
         switch self {
         case .notServingYet(let result): .notServingYet(result.withoutEngineText)
-        case .loadTimedOut(let time, let result):
-            .loadTimedOut(after: time, result.withoutEngineText)
+        case .loadsLong(let time, let result):
+            .loadsLong(over: time, result.withoutEngineText)
         case .servesOnlyInLog(let time, let result):
             .servesOnlyInLog(for: time, result.withoutEngineText)
         case .probesFail(let time, let result): .probesFail(for: time, result.withoutEngineText)

@@ -19,7 +19,7 @@ extension GroupReason {
             "\(rule.text): \(lastEnd.text); an operator must restart the group"
         case .loading(let reason): reason.text
         case .stalled(let place, let progress):
-            "no rank has made progress for a while; the group waits for \(place.text) (\(progress.text))"
+            "no rank has made progress for half of `timing.load_stall`; the group waits for \(place.text) (\(progress.text))"
         case .rank(let problem, let silentRank): problem.text + clause("; ", silentRank?.text)
         case .agentsAbsent(let nodes, let master):
             "the agent of \(list(nodes)) is out of reach" + clause("; rank 0 ", master?.text)
@@ -77,15 +77,13 @@ extension RestartRule {
 
 extension AbsenceWait {
     fileprivate func text(for node: NodeID) -> String {
-        let load =
-            "the agent of \(node) is gone, but its host answers; the group waits for the load"
         let waits = "the group waits for the node"
         return switch self {
         case .probing: "\(node) is out of reach, and the engine is being probed; \(waits)"
         case .engineSilent: "\(node) is out of reach, and the engine does not answer; \(waits)"
         case .hostSilent: "\(node) does not answer while the engine loads; \(waits)"
-        case .loadLimit: load
-        case .loadProgress: "\(load) while it makes progress"
+        case .loadProgress:
+            "the agent of \(node) is gone, but its host answers; the group waits for the load while it makes progress"
         }
     }
 }

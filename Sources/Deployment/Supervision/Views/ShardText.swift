@@ -15,8 +15,9 @@ extension ShardReason {
         case .superseded: "its launch was replaced before it could start"
         case .deploymentUnknown: "its deployment is not known yet"
         case .notServingYet(let result): result.text(hasServed: false)
-        case .loadTimedOut(let limit, let result):
-            "does not serve \(limit.wholeSeconds) after its start: \(result.text(hasServed: false))"
+        case .loadsLong(let limit, let result):
+            "has loaded for more than \(limit.wholeSeconds) (`timing.load_limit`), and continues while it makes progress: "
+                + result.text(hasServed: false)
         case .servesOnlyInLog(let time, let result):
             "its log says that it serves, but its probes have failed for \(time.wholeSeconds): "
                 + result.text(hasServed: false)

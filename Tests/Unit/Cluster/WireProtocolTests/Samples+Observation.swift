@@ -123,6 +123,7 @@ extension Sample {
                     ].map { progress in
                         var report = shard(.loading, process: 4711)
                         report.progress = progress
+                        report.work = 7
                         report.blocked = BlockedProcesses(inKernel: [.init(4711)])
                         return report
                     }))),

@@ -52,8 +52,8 @@ private let shardReasons: [(ShardReason?, String)] = [
     (.notServingYet(.unreachable("no route")), "accepts no connection: no route"),
     (.notServingYet(.idle("HTTP 500")), "has no engine to send requests to: HTTP 500"),
     (
-        .loadTimedOut(after: minute, .starting("HTTP 503")),
-        "does not serve 60 s after its start: HTTP 503"
+        .loadsLong(over: minute, .starting("HTTP 503")),
+        "has loaded for more than 60 s (`timing.load_limit`), and continues while it makes progress: HTTP 503"
     ),
     (
         .servesOnlyInLog(for: minute, .failing("reset")),
@@ -97,11 +97,11 @@ private let endReasons: [(EndReason, String)] = [
     ),
     (
         .loadStalled(second, weights, nil, for: minute),
-        "rank 1 on n2 is stuck while loading: weights 3/9, and no rank has made progress for 60 s"
+        "rank 1 on n2 is stuck while loading: weights 3/9, and no rank has made progress for 60 s (`timing.load_stall` sets the limit)"
     ),
     (
         .loadStalled(second, nil, stopped, for: minute),
-        "rank 1 on n2: the main process (process 77) is stopped (state T), and no rank has made progress for 60 s"
+        "rank 1 on n2: the main process (process 77) is stopped (state T), and no rank has made progress for 60 s (`timing.load_stall` sets the limit)"
     ),
     (
         .accused(master, seen: .rankFailed(crash)),
@@ -114,7 +114,7 @@ private let endReasons: [(EndReason, String)] = [
     ),
     (
         .nodeLost(second, stalledFor: minute),
-        "n2, which held rank 1, is gone and no rank has made progress for 60 s"
+        "n2, which held rank 1, is gone and no rank has made progress for 60 s (`timing.load_stall` sets the limit)"
     ),
     (.failedAfterLoss(of: master, crash), "n1, which held rank 0, is gone; \(crashText)"),
     (.planChanged, "the plan has changed"),
@@ -289,7 +289,7 @@ private let groupReasons: [(GroupReason, String)] = [
     ),
     (
         .stalled(second, nil),
-        "no rank has made progress for a while; the group waits for rank 1 on n2 (no progress reported)"
+        "no rank has made progress for half of `timing.load_stall`; the group waits for rank 1 on n2 (no progress reported)"
     ),
     (
         .rank(
@@ -313,10 +313,6 @@ private let groupReasons: [(GroupReason, String)] = [
     (
         .nodeAbsent(node, .hostSilent),
         "n2 does not answer while the engine loads; the group waits for the node"
-    ),
-    (
-        .nodeAbsent(node, .loadLimit),
-        "the agent of n2 is gone, but its host answers; the group waits for the load"
     ),
     (
         .nodeAbsent(node, .loadProgress),

@@ -93,12 +93,13 @@ import Testing
     /// The first engine's log shows no progress. The second engine is in its warm-up, which has its
     /// own limit.
     @Test(arguments: [nil, LoadingProgress(phase: .warmup, moves: 90)])
-    func `if progress cannot be measured, the load limit ends the wait`(progress: LoadingProgress?)
-    {
+    func `where little progress can be seen, the wait lasts five times as long`(
+        progress: LoadingProgress?
+    ) {
         var group = absent(hostAnswers: true, progress: progress)
         let lost = group.now
-        #expect(group.decide().until == lost + policy.loadLimit)
-        while group.now - lost < policy.loadLimit - .seconds(2) {
+        #expect(group.decide().until == lost + policy.loadStall * 5)
+        while group.now - lost < policy.loadStall * 5 - .seconds(2) {
             group.hostAnswers(1)
             #expect(group.decide(after: .seconds(2)).end == nil)
         }
@@ -106,16 +107,13 @@ import Testing
         #expect(group.decide(after: .seconds(2)).end?.kind == .nodeLost)
     }
 
-    @Test func `the wait for an absent agent never lasts longer than the load limit`() {
+    @Test func `the wait for an absent agent lasts as long as another rank works`() {
         var group = absent(hostAnswers: true)
-        let lost = group.now
-        var moves = 0
-        while group.decide(after: .seconds(4)).end == nil, group.now - lost < .seconds(4000) {
-            moves += 1
+        for work in 1...2000 {
             group.hostAnswers(1)
-            group.set(0, .loading, progress: Self.weights(moves))
+            group.set(0, .loading, progress: Self.weights(0), work: work)
+            #expect(group.decide(after: .seconds(4)).end == nil)
         }
-        #expect(group.now - lost == policy.loadLimit)
     }
 
     @Test func `if two nodes are absent, the one whose host does not answer ends the wait`() {

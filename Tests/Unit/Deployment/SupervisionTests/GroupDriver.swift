@@ -31,7 +31,7 @@ struct GroupDriver {
         hostAnsweredAt: Instant? = nil, hasReported: Bool = true, reason: ShardReason? = nil,
         logTail: [String] = [],
         endedAt: EndTime? = nil, progress: LoadingProgress? = nil, blocked: BlockedProcesses? = nil,
-        clockAhead: Duration = .zero
+        work: Int = 0, clockAhead: Duration = .zero
     ) -> RankView {
         let shard = ShardID(
             group: GroupName("prefill-0"), generation: Generation(3), rank: NodeRank(index))
@@ -42,6 +42,7 @@ struct GroupDriver {
                 endedAt: endedAt, progress: progress)
         }
         report?.blocked = blocked
+        report?.work = work
         return RankView(
             node: NodeID("node-\(index + 1)"), rank: NodeRank(index), absentSince: absentSince,
             hostAnsweredAt: hostAnsweredAt, hasReported: hasReported, report: report,
@@ -51,14 +52,14 @@ struct GroupDriver {
     mutating func set(
         _ index: Int, _ state: ShardState?, after: Duration = .zero, hasReported: Bool = true,
         reason: ShardReason? = nil, logTail: [String] = [], endedAfterMicroseconds: Int64? = nil,
-        progress: LoadingProgress? = nil, clockAhead: Duration = .zero
+        progress: LoadingProgress? = nil, work: Int = 0, clockAhead: Duration = .zero
     ) {
         view.ranks[index] = Self.rank(
             index, state, since: Self.wallStart + after.nanoseconds / 1_000_000,
             hasReported: hasReported, reason: reason, logTail: logTail,
             endedAt: endedAfterMicroseconds.map {
                 EndTime(microsecondsSinceEpoch: Self.wallStart * 1000 + $0)
-            }, progress: progress, clockAhead: clockAhead)
+            }, progress: progress, work: work, clockAhead: clockAhead)
     }
 
     /// The node of a rank becomes unreachable. The leader discards its last report.

@@ -169,25 +169,4 @@ import Testing
         #expect(group.decide(after: .seconds(1)).healthySince == first + .seconds(201))
     }
 
-    private static let timeout = ShardReason.loadTimedOut(
-        after: GroupDriver.policy.loadLimit, .refused)
-
-    @Test func `a load timeout ends a generation that has never served at once`() {
-        var group = GroupDriver()
-        group.set(0, .unresponsive, reason: Self.timeout)
-        #expect(group.decide().end?.kind == .failure)
-    }
-
-    @Test(arguments: [false, true])
-    func `a load timeout ends a generation that has served only if it outlasts the next probe`(
-        lasts: Bool
-    ) {
-        var group = GroupDriver.serving()
-        let wait = GroupDriver.policy.livenessInterval + GroupDriver.policy.probeLimit
-        group.set(0, .unresponsive, reason: Self.timeout)
-        #expect(group.decide().answers == .unknown && group.nextDeadline == group.now + wait)
-        #expect(group.decide(after: wait - .seconds(1)).end == nil)
-        if !lasts { group.set(0, .ready) }
-        #expect(group.decide(after: .seconds(1)).end?.kind == (lasts ? .failure : nil))
-    }
 }

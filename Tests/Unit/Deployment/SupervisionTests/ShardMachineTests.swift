@@ -163,14 +163,22 @@ import Testing
 
 @Suite struct ShardProbeTests {
     @Test(arguments: [ProbeResult.starting("loading"), .failing("503"), .starting("refused")])
-    func `an engine that loads counts as unresponsive only after the load limit`(
+    func `after the load limit, an engine continues to load with a warning`(
         result: ProbeResult
     ) {
         var shard = ShardDriver.loading()
         let limit = ShardDriver.policy.loadLimit
         #expect(shard.answer(result, for: limit - .seconds(5)) == [.loading])
-        #expect(shard.answer(result, for: .seconds(10)) == [.loading, .unresponsive])
-        #expect(shard.report.reason == .loadTimedOut(after: limit, result))
+        #expect(shard.report.reason == .notServingYet(result))
+        #expect(shard.answer(result, for: limit) == [.loading])
+        #expect(shard.report.reason == .loadsLong(over: limit, result))
+    }
+
+    @Test func `the work of its processes changes the report only while the shard loads`() {
+        var (loading, ready) = (ShardDriver.loading(rank: 1), ShardDriver.ready())
+        loading.take(.worked)
+        ready.take(.worked)
+        #expect(loading.report.work == 1 && ready.report.work == 0)
     }
 
     /// For example, the engine hangs while its agent restarts.
@@ -188,7 +196,7 @@ import Testing
     @Test func `an engine that serves only after the load limit becomes ready`() {
         var shard = ShardDriver.loading()
         _ = shard.answer(.starting("slow disk"), for: ShardDriver.policy.loadLimit + .seconds(5))
-        #expect(shard.answer(.answers, for: .seconds(10)) == [.unresponsive, .ready])
+        #expect(shard.answer(.answers, for: .seconds(10)) == [.loading, .ready])
         #expect(shard.report.reason == nil)
     }
 
@@ -267,7 +275,7 @@ import Testing
         loading.take(.tick)
         loading.sleep(ShardDriver.policy.loadLimit)
         loading.take(.probed(.starting("loading")))
-        #expect(loading.state == .loading)
+        #expect(loading.report.reason == .notServingYet(.starting("loading")))
 
         var serving = ShardDriver.ready()
         serving.wait(ShardDriver.policy.livenessInterval)
@@ -355,9 +363,10 @@ import Testing
         let limit =
             saysReady ? ShardDriver.policy.unresponsiveAfter : ShardDriver.policy.loadLimit
         #expect(shard.answer(.unreachable("no answer"), for: limit - .seconds(10)) == [.loading])
-        #expect(
-            shard.answer(.unreachable("no answer"), for: .seconds(20))
-                == [.loading, .unresponsive])
+        #expect(shard.report.reason == .notServingYet(.unreachable("no answer")))
+        _ = shard.answer(.unreachable("no answer"), for: .seconds(20))
+        #expect(shard.report.reason != .notServingYet(.unreachable("no answer")))
+        #expect(shard.state == (saysReady ? .unresponsive : .loading))
     }
 
     @Test(arguments: [1, 2, 7]) func `only rank 0 is probed`(rank: Int) {

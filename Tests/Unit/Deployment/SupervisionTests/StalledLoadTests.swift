@@ -69,7 +69,7 @@ import Testing
     }
 
     @Test(arguments: Reason.allCases)
-    func `if progress cannot be measured, a lack of progress ends nothing`(reason: Reason) {
+    func `where little progress can be seen, a load gets five times the limit`(reason: Reason) {
         var group: GroupDriver
         switch reason {
         case .nothingTold: group = loading(nil, nil)
@@ -80,9 +80,44 @@ import Testing
         case .warmup:
             group = loading(LoadingProgress(phase: .warmup, moves: 90), Self.weights(29, moves: 30))
         }
-        for _ in 0..<20 {
-            #expect(group.decide(after: .seconds(300)).end == nil, "\(reason)")
+        _ = group.decide()
+        let waiting = group.decide(after: Self.stall * 5 - .seconds(1))
+        #expect(waiting.condition == .starting && group.nextDeadline == group.now + .seconds(1))
+        #expect(group.decide(after: .seconds(1)).end?.summary.contains("load_stall") == true)
+    }
+
+    @Test(arguments: [0, 1])
+    func `a rank that works for hours without a log line keeps the load alive`(rank: Int) {
+        let full = Self.weights(29, moves: 30)
+        var group = loading(full, full)
+        for work in 1...100 {
+            group.set(rank, .loading, progress: full, work: work)
+            #expect(group.decide(after: Self.stall / 4).condition == .starting)
         }
+        #expect(group.decide(after: Self.stall).end?.kind == .failure)
+    }
+
+    @Test func `a long load shows its warning, and is not ended`() {
+        var group = GroupDriver()
+        let long = ShardReason.loadsLong(over: GroupDriver.policy.loadLimit, .refused)
+        group.set(0, .loading, reason: long)
+        group.set(1, .loading)
+        let decision = group.decide()
+        #expect(decision.reason == .loading(long) && decision.end == nil && decision.answers == .no)
+    }
+
+    @Test func `the time in service does not count when a restarted agent adopts the engine`() {
+        var group = loading(nil, nil)
+        group.set(0, .ready)
+        _ = group.decide()
+        group.set(0, .loading)
+        #expect(group.decide(after: Self.stall * 100).end == nil)
+    }
+
+    @Test func `an engine that its agent cannot probe has no limit`() {
+        var group = loading(nil, nil)
+        group.set(0, .loading, reason: .deploymentUnknown)
+        for _ in 0..<3 { #expect(group.decide(after: Self.stall * 100).end == nil) }
     }
 
     @Test func `a new leader waits for the whole limit before it judges the progress`() {
