@@ -18,7 +18,7 @@ public struct GroupView: Hashable, Sendable {
     /// The probe of a busy engine fails too. So it counts only if the test requests say nothing.
     var withoutOverruledProbe: GroupView {
         guard health != .unknown, let report = ranks.first?.report,
-            report.shard.group.role != .router, case .probesFail = report.reason
+            report.shard.group.role != .router, report.reason?.failsProbes == true
         else { return self }
         var view = self
         view.ranks[0].report?.state = .ready

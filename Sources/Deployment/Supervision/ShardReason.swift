@@ -40,6 +40,14 @@ public enum ShardReason: Codable, Hashable, Sendable {
     /// The shim was told to stop, but not by this agent.
     case stoppedByOther(ExitStatus)
 
+    /// Whether an engine that should answer fails its probes. After a restart of its agent, only its log says that it should.
+    public var failsProbes: Bool {
+        switch self {
+        case .probesFail, .servesOnlyInLog: true
+        default: false
+        }
+    }
+
     /// The kind of failure if a shard ends for this reason.
     public var failureKind: FailureKind {
         switch self {

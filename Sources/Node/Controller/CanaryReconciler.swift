@@ -73,7 +73,7 @@ struct CanaryReconciler: Sendable {
         engine.awaitsTest = instance.isPending || instance.isEjected
         (engine.chunkTokens, engine.pipelineStages) = passes(of: instance, state)
         engine.blocked = group.blockage
-        if case .probesFail = master?.reason { engine.failsProbe = true }
+        engine.failsProbe = master?.reason?.failsProbes ?? false
         engine.failingRanks = instance.nodes.flatMap { reader.reports[$0]?.metrics ?? [] }
             .filter { $0.shard.id == instance.id }.flatMap(\.failures.ranks)
         if case .ejected(let finding) = instance.stage, let rank = finding.rank,

@@ -169,4 +169,13 @@ import Testing
         #expect(group.decide(after: .seconds(1)).healthySince == first + .seconds(201))
     }
 
+    @Test(arguments: [Health.busy, .unknown])
+    func `a restart of its agent does not end an engine that is too busy for probes`(health: Health)
+    {
+        var group = GroupDriver.serving()
+        group.view.health = health
+        group.set(
+            0, .unresponsive, reason: .servesOnlyInLog(for: .seconds(60), .starting("HTTP 503")))
+        #expect((group.decide().end == nil) == (health == .busy))
+    }
 }
