@@ -17,8 +17,8 @@ import Supervision
 /// Follows one shard until it ends.
 final class ShardLink {
     private static let retry = Backoff(initial: .milliseconds(20), limit: .milliseconds(500))
-    /// How long a new shim may take to claim its launch.
-    private static let claimLimit = Duration.seconds(30)
+    /// How long a new shim may take to claim its launch. The first start of a large image on a busy disk takes minutes.
+    private static let claimLimit = Duration.seconds(300)
     /// How long a running shim may take to write its claim again.
     private static let returnLimit = Duration.seconds(2)
 
@@ -281,6 +281,7 @@ final class ShardLink {
 
     func stop(grace: Duration) {
         wantedGrace = min(grace, wantedGrace ?? grace)
+        claimDeadline = claimDeadline.map { min($0, loop.now + acknowledgeLimit) }
         stopWatching()
         sendStop()
         if !isEnding, acknowledgeTimer?.isArmed == false {

@@ -96,6 +96,22 @@ extension EnginesTests {
             #expect(bench.end == .exited(.notStarted(reason), logTail: []))
         }
 
+        @Test func `a stop does not wait for a shim that is slow to start`() throws {
+            let bench = try Workbench()
+            var events: [ShardEvent] = []
+            // It ends when the test removes the directory of the shard.
+            let slow = ["/bin/sh", "-c", "while [ -d \"$1\" ]; do sleep 0.1; done"]
+            let host = try ShardHost(bench.loop, stateDirectory: bench.state, launcher: slow) {
+                events.append($1)
+            }
+            defer { host.close() }
+            host.acknowledgeLimit = .milliseconds(200)
+            host.launch(bench.shard, bench.spec(["/bin/true"]), .command([]))
+            #expect(!bench.loop.run(within: .seconds(1)) { !events.isEmpty })
+            host.stop(bench.shard, grace: .seconds(1))
+            #expect(bench.loop.run(within: .seconds(20)) { !events.isEmpty })
+        }
+
         @Test func `a shim that cannot start is reported`() throws {
             let bench = try Workbench()
             let host = try ShardHost(
