@@ -61,9 +61,9 @@ struct Invocation {
         }
     }
 
-    /// The value of --timeout. A plain number means seconds. The default is long, because a large model takes many
-    /// minutes to load, and a rollout loads one group after the other.
-    func waitLimit(or otherwise: Duration = .seconds(3600)) throws -> Duration {
+    /// The value of --timeout. A plain number means seconds. The default is long, because a large model may take two
+    /// hours to load, and a rollout loads one group after the other.
+    func waitLimit(or otherwise: Duration = .seconds(12 * 3600)) throws -> Duration {
         try value(.waitLimit, "a duration such as 90s, 30m or 2h") { text -> Duration? in
             let limit = Duration(shortForm: text[...]) ?? Duration(shortForm: "\(text)s")
             return limit.flatMap { $0 > .zero ? $0 : nil }

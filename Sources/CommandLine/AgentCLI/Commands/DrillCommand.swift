@@ -130,7 +130,8 @@ extension DrillOrder {
         self.init(
             what: what, target: target,
             seconds: try invocation.number(.freezeTime, in: 1...60) ?? 10,
-            limit: try invocation.waitLimit(or: .seconds(what.isOfShard ? 3600 : 120)))
+            limit: try what.isOfShard
+                ? invocation.waitLimit() : invocation.waitLimit(or: .seconds(120)))
     }
 }
 

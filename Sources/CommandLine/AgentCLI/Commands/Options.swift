@@ -23,7 +23,7 @@ extension OptionSpec {
         "for", value: "SECONDS", "how long freeze-agent lasts (default: 10; at most 60)")
     static let drillLimit = OptionSpec(
         "timeout", value: "DURATION",
-        "how long to wait for the result, such as 90s (default: 1h; for an agent, 2m)")
+        "how long to wait for the result, such as 90s (default: 12h; for an agent, 2m)")
     static let drillReport = OptionSpec(
         "output", value: "FILE", completion: .file,
         "the report of `all` (default: glm-agent-drills.txt)")

@@ -13,7 +13,7 @@ extension OptionSpec {
     static let noWait = OptionSpec("no-wait", "return when the cluster has accepted the order")
     static let waitLimit = OptionSpec(
         "timeout", value: "DURATION",
-        "how long to wait, such as 90s or 2h (default: 1h); then exit code 8")
+        "how long to wait, such as 90s or 2h (default: 12h); then exit code 8")
 
     /// The options of all orders that wait.
     static let waiting: [OptionSpec] = [.wait, .noWait, .waitLimit]
