@@ -112,7 +112,8 @@ public struct DoctorRound: Equatable, Sendable {
         let others = examination.answered.filter { $0.node != node }
         let dials = others.flatMap { other in
             other.found.ports.filter { $0.state != .taken }
-                .map { DialTarget(node: other.node, endpoint: $0.endpoint) }
+                .compactMap { other.found.remoteEndpoint(of: $0.endpoint) }
+                .map { DialTarget(node: other.node, endpoint: $0) }
         }
         // Only nodes of the same super pod can answer pings.
         let own = examination.answered.first { $0.node == node }?.found.inventory
@@ -131,5 +132,17 @@ public struct DoctorRound: Equatable, Sendable {
             die.place.value?.sdid.vnicAddress.map { (die.id, $0) }
         }
         return Dictionary(dies, uniquingKeysWith: { first, _ in first })
+    }
+}
+
+extension NodeExamination {
+    /// Where other nodes reach a port of this node. Nil if it listens only for its own host, as a router does by
+    /// default. In a rehearsal, the address of the node is a loopback address too.
+    fileprivate func remoteEndpoint(of port: Endpoint) -> Endpoint? {
+        if ["0.0.0.0", "::"].contains(port.host) {
+            return address.map { Endpoint(host: $0, port: port.port) }
+        }
+        let isLoopback = port.host.hasPrefix("127.") || port.host == "::1"
+        return isLoopback && port.host != address ? nil : port
     }
 }

@@ -29,6 +29,23 @@ import WireProtocol
         #expect(blocking.map(\.evidence) == ["cannot reach 10.0.0.1:24670 of b: timed out"])
     }
 
+    @Test(arguments: [
+        ("10.0.0.2", "10.0.0.2", ["10.0.0.2"]), ("10.0.0.2", "127.0.0.1", []),
+        ("10.0.0.2", "0.0.0.0", ["10.0.0.2"]), ("127.0.0.2", "127.0.0.2", ["127.0.0.2"]),
+    ])
+    func `a node dials only the ports that another node offers to other hosts`(
+        address: String, listens: String, dialed: [String]
+    ) {
+        var found = NodeExamination(inventory: NodeInventory(), environment: [])
+        found.address = address
+        found.ports = [PlannedPort(Endpoint(host: listens, port: 6688), .own)]
+        var round = DoctorRound([one, other], hasPreflight: false, clocksAhead: [:])
+        _ = round.next()
+        let questions = round.next(after: [one: facts, other: .document(of: found)])
+        let dials = dialed.map { DialTarget(node: other, endpoint: Endpoint(host: $0, port: 6688)) }
+        #expect(questions.first?.question == .reach(dials: dials, pings: []))
+    }
+
     @Test func `a node that does not answer is a finding, and gets no further question`() {
         var round = DoctorRound([one, other], hasPreflight: true, clocksAhead: [:])
         #expect(round.next().map(\.node) == [one, other])
