@@ -18,6 +18,7 @@ extension Checker {
         let dies = inventory.dies.value ?? []
         // Device files show who uses a die even if npu-smi does not list the process.
         let files = (inventory.holders.value ?? []).flatMap(\.dies)
+        var foreign: [(die: DieID, id: Int32, name: String)] = []
         for id in Set(dies.map(\.id) + files).sorted() {
             let die = dies.first { $0.id == id }
             let holders = foreignHolders(of: id, die, inventory).filter { !own.contains($0.id) }
@@ -26,19 +27,36 @@ extension Checker {
                     report(left, node, die: id)
                     continue
                 }
-                // An engine starts beside a process that uses no memory of the die.
-                report(
-                    die.flatMap(found.idle.isIdle) == true ? .risk : .error, node, die: id,
-                    "held by \(holder.text)",
-                    remedy:
-                        "find out what it is (ps -fp \(holder.id)), and end it if nobody needs it")
+                foreign.append((id, holder.id, holder.name))
             }
             if let die, holders.isEmpty { checkMemory(node, die, found, own) }
         }
+        reportHolders(foreign, node, idle: dies.filter { found.idle.isIdle($0) == true }.map(\.id))
         checkManagers(node, inventory, own.union(found.abandoned.flatMap(\.processes)))
         // These findings come last, because the processes found above are more useful than an unreadable table row.
         for gap in inventory.unreadProcesses { report(node, gap: gap) }
         reportUnlisted(node, inventory)
+    }
+
+    /// An engine has one process for each die, so the processes of one name are one finding.
+    private mutating func reportHolders(
+        _ holders: [(die: DieID, id: Int32, name: String)], _ node: NodeID, idle: [DieID]
+    ) {
+        for (name, alike) in holders.grouped(by: \.name) {
+            let ids = alike.map { "\($0.id)" }.uniqued
+            let (list, named) = (ids.joined(separator: ","), name.isEmpty ? "" : " (\(name))")
+            let evidence = ids.count == 1 ? "process \(list)" : "\(ids.count) processes"
+            let remedy =
+                ids.count == 1
+                ? "find out what it is (ps -fp \(list)), and end it if nobody needs it"
+                : "find out what they are (ps -fp \(list)), and end them if nobody needs them"
+            for holder in alike {
+                // An engine starts beside a process that uses no memory of the die.
+                report(
+                    idle.contains(holder.die) ? .risk : .error, node, die: holder.die,
+                    "held by \(evidence)\(named)", remedy: remedy)
+            }
+        }
     }
 
     private mutating func checkMemory(
@@ -107,7 +125,7 @@ extension Checker {
     /// The processes that use the die according to npu-smi or to the device files.
     private func foreignHolders(
         of id: DieID, _ die: Die?, _ inventory: NodeInventory
-    ) -> [(id: Int32, text: String)] {
+    ) -> [(id: Int32, name: String)] {
         let files = (inventory.holders.value ?? []).filter { $0.dies.contains(id) }
         let owners = owners(in: inventory)
         let processes = die?.processes ?? []
@@ -120,14 +138,7 @@ extension Checker {
         let peerContexts = Set(processes.filter(\.isPeerContext).map(\.processID))
             .intersection(owners)
         let holding = files.filter { !peerContexts.contains($0.processID) }
-        var holders = holding.map {
-            (id: $0.processID, text: "process \($0.processID) (\($0.name))")
-        }
-        for process in listed {
-            let name = process.name.isEmpty ? "" : " (\(process.name))"
-            holders.append((id: process.processID, text: "process \(process.processID)\(name)"))
-        }
-        return holders
+        return holding.map { ($0.processID, $0.name) } + listed.map { ($0.processID, $0.name) }
     }
 
     // MARK: - Check 8: health of the dies

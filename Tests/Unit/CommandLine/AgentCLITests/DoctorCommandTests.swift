@@ -36,6 +36,15 @@ struct DoctorCommandTests {
         #expect(sum > ill && lines[sum + 1].hasPrefix("      CHECK "), "the table is the last")
     }
 
+    @Test func `a foreign engine with one process for each die is one finding`() throws {
+        let processes = (0..<16).map { "\(100 + $0):\($0):58953:sglang" }.joined(separator: " ")
+        let node = try PretendNode(["processes": processes])
+        let text = runLine("doctor --root \(node.directory)").1.out
+        let held = text.split(separator: "\n").filter { $0.contains("held by") }
+        #expect(held == ["error [1] a3-3, dies 0-15: held by 16 processes (sglang)"])
+        #expect(text.contains("ps -fp 100,101,"))
+    }
+
     @Test func `a finding that several nodes share appears once with their names`() throws {
         func finding(_ node: String?, _ evidence: String, dies: [JSONValue] = []) -> JSONValue {
             [
