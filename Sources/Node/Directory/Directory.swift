@@ -62,7 +62,7 @@ struct Directory: NodePart, Sendable {
     /// The revocations that other nodes have asked for, in the order of their turns. Each stays for the pause after it.
     var askedRevocations: [PendingRevocation] = []
 
-    /// How the deployment in this node's file differs from the agreed one. Nil if they are the same.
+    /// How the deployment in this node's file differs from the agreed one. Nil if it may have been agreed once.
     var deploymentDifference: NodeNote?
     /// How the nodes in this node's file differ from the agreed ones.
     var nodesDifference: NodeNote?

@@ -15,10 +15,16 @@ extension Directory {
         ].compactMap { $0 }
     }
 
-    /// Compares the deployment in the file with the agreed one. This takes milliseconds.
+    /// Compares the deployment in the file with the agreed ones. This takes milliseconds for each revision. A file
+    /// that only lags behind `apply` or `scale` is usual, and gets no note. It may equal a revision that is not kept.
     mutating func compareDeployment(with state: ReplicatedState) {
+        let file = configuration.deployment
+        let mayHaveBeenAgreed =
+            state.revisions.count < state.revision
+            || state.revisions.contains { file.changes(from: $0.deployment).isEmpty }
         let changes =
-            state.wantedRevision.map { configuration.deployment.changes(from: $0.deployment) } ?? []
+            mayHaveBeenAgreed
+            ? [] : state.wantedRevision.map { file.changes(from: $0.deployment) } ?? []
         let named = changes.prefix(4).map(\.setting)
         deploymentDifference =
             changes.isEmpty

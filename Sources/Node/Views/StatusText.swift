@@ -85,8 +85,8 @@ extension StatusNote {
                 + "\(others.map(\.name).joined(separator: ", ")) does not, so they cannot transfer: "
                 + "install one version on all prefill and decode nodes"
         case .differingFiles(let nodes, let revision, let note, let node):
-            "\(nodes.names) started with a file that has no effect, because it differs "
-                + "from revision \(revision): \(note.text(on: node))"
+            "the deployment in the file of \(nodes.names) was never applied. It differs "
+                + "from revision \(revision) \(note.text(on: node))"
         case .unasked(let nodes):
             "\(nodes.names) did not answer when the nodes compared their Raft logs: an "
                 + "order that only \(nodes.count == 1 ? "it remembers" : "they remember") is lost"

@@ -63,8 +63,7 @@ extension EndToEnd {
                 cluster.pause(.seconds(5))
                 let calm = try cluster.status(cluster.nodes[1])
                 #expect(calm.launches == after.launches)
-                #expect(calm.notes.contains { $0.contains("differs from revision 2") })
-                #expect(calm.notes.contains { $0.contains("GLM_REHEARSAL_MARK") }, "\(calm.notes)")
+                #expect(!calm.notes.contains { $0.contains("differs from") }, "\(calm.notes)")
                 let again = try cluster.ask(cluster.nodes[1], ["plan", "--diff", file])
                 #expect(again.output.contains("no group starts or ends"))
 

@@ -157,7 +157,9 @@ import WireProtocol
                 ])
     }
 
-    @Test func `all files that differ are one note, with the command that applies one`() throws {
+    @Test func `files with a deployment that was never applied are one note, until it is applied`()
+        throws
+    {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         var new = try cluster.machine(0).configuration.deployment
@@ -167,15 +169,14 @@ import WireProtocol
         let status = try cluster.status(3)
         #expect(
             status.notes == [
-                "node-1, node-2 started with a file that has no effect, because it differs from "
-                    + "revision 1: on node-1 in timing.settle_after. To compare them, run there: "
+                "the deployment in the file of node-1, node-2 was never applied. It differs from "
+                    + "revision 1 on node-1 in timing.settle_after. To compare them, run there: "
                     + "glm-agent plan --diff agent.yaml"
             ])
         #expect(status.members.allSatisfy { $0.fileDifferences == nil })
         #expect(try cluster.ask(0, .propose(.apply(new))).isAccepted)
         cluster.pass(.seconds(10))
-        let notes = try cluster.status(0).notes
-        #expect(notes.count == 1 && notes[0].hasPrefix("node-3, node-4 started"), "\(notes)")
+        #expect(try cluster.status(0).notes == [], "the other files have revision 1")
     }
 
     @Test func `without a leader the status says that the plan waits for the leader`() throws {
