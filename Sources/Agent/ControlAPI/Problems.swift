@@ -40,8 +40,9 @@ public struct ProblemsAnswer: Codable, Sendable {
             }
             all.append(problem)
         }
-        all += Problem.ofAgents(status.members)
-        all += status.members.compactMap { Problem.ofTaints($0) ?? Problem.ofDies($0) }
+        all += Problem.ofAgents(status.members) + status.members.compactMap(Problem.ofTaints)
+        all += Problem.ofDies(status.members.filter { Problem.ofTaints($0) == nil })
+        all += Problem.ofNotes(status.notes)
         problems = all.filter { $0.severity == .error } + all.filter { $0.severity != .error }
     }
 }
@@ -151,14 +152,30 @@ extension Problem {
             ])
     }
 
-    fileprivate static func ofDies(_ member: ClusterStatus.Member) -> Problem? {
-        guard let dies = member.inventory?.unhealthyDies, !dies.isEmpty else { return nil }
-        return Problem(
-            severity: .warning, nodes: [member.node], dies: dies.map(\.value),
-            title: "\(member.node) has \(dies.count == 1 ? "an unhealthy die" : "unhealthy dies")",
-            sentences: [
-                "npu-smi does not report the health OK for \(dies.shown).",
-                "What to do: run `glm-agent doctor`, which shows the error codes and the remedy.",
-            ])
+    /// Nodes with the same unhealthy dies share one problem.
+    fileprivate static func ofDies(_ members: [ClusterStatus.Member]) -> [Problem] {
+        members.grouped { $0.inventory?.unhealthyDies ?? [] }.compactMap { dies, alike in
+            guard !dies.isEmpty else { return nil }
+            let nodes = alike.map(\.node)
+            return Problem(
+                severity: .warning, nodes: nodes, dies: dies.map(\.value),
+                title: "\(nodes.joined(separator: ", ")) \(nodes.count == 1 ? "has" : "have") "
+                    + (dies.count == 1 ? "an unhealthy die" : "unhealthy dies"),
+                sentences: [
+                    "npu-smi does not report the health OK for \(dies.shown).",
+                    "What to do: run `glm-agent doctor`, which shows the error codes and the remedy.",
+                ])
+        }
+    }
+
+    /// The errors among the notes. Those of the same nodes share one problem.
+    fileprivate static func ofNotes(_ notes: [ClusterStatus.Note]) -> [Problem] {
+        notes.filter { $0.severity == .error }.grouped(by: \.nodes).map { nodes, alike in
+            let subject = nodes.isEmpty ? "The cluster" : nodes.joined(separator: ", ")
+            return Problem(
+                severity: .error, nodes: nodes,
+                title: "\(subject) \(nodes.count > 1 ? "need" : "needs") an operator",
+                sentences: alike.map(\.text))
+        }
     }
 }

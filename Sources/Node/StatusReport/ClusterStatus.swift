@@ -41,8 +41,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var lossCosts: [LossCost] = []
     /// Why the cluster is not ready, most important first.
     public var reasons: [String]
-    /// Facts that an operator should know, although they do not prevent serving.
-    public var notes: [String] = []
+    /// What else an operator should know, most severe first.
+    public var notes: [Note] = []
     /// The rollout under way. Nil if everything runs as ordered.
     public var rollout: Rollout?
     /// The last change, if the cluster has undone it.
@@ -51,6 +51,24 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var traffic: TrafficStatus?
 
     public enum Wanted: String, Codable, Sendable { case running, stopped }
+
+    /// A fact that the states of the groups do not show.
+    public struct Note: Codable, Hashable, Sendable {
+        /// The most severe case comes first.
+        public enum Severity: String, Codable, Sendable, CaseIterable {
+            /// Something cannot start or work until an operator acts. `why` lists it as a problem.
+            case error
+            /// A risk, or a fault that the cluster works around.
+            case warning
+            /// Nothing needs to be done.
+            case info
+        }
+
+        public var severity: Severity
+        /// The nodes that report it. Empty for a note about the cluster.
+        public var nodes: [String] = []
+        public var text: String
+    }
 
     /// The progress of the orders that replace groups.
     public struct Rollout: Codable, Hashable, Sendable {

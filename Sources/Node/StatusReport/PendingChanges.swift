@@ -104,6 +104,10 @@ extension StatusReport {
     }
 }
 
+extension RolloutProgress {
+    var isHalted: Bool { wait?.needsOperator == true }
+}
+
 extension RolloutProgress.Wait {
     var needsOperator: Bool {
         switch self {

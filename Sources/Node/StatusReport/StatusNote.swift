@@ -1,4 +1,4 @@
-// Facts that an operator should know, although they do not prevent serving.
+// Facts that an operator should know, and that the states of the groups do not show.
 
 import Base
 import ClusterState
@@ -91,32 +91,30 @@ extension StatusReport {
         }
     }
 
-    /// The notes of all nodes. A note that several nodes share appears once.
+    /// The notes of all nodes. A note that several nodes share appears once, in the words of the first node.
     private var nodeNotes: [StatusNote] {
-        let nodes = view.contacts.names
-        return nodes.flatMap { notes(of: $0) }.uniqued.compactMap { note in
+        let all = view.contacts.names.flatMap { node in
+            notes(of: node).map { (node: node, note: $0) }
+        }
+        return all.grouped(by: \.note.common).compactMap { note, alike in
             switch note {
             // The reasons and `differingFiles` already contain the first two. The third is only for the leader.
             case .planWaits, .deploymentDifference, .fixedWorkers: nil
-            default: .reported(note, by: nodes.filter { notes(of: $0).contains(note) })
+            default: alike.first.map { .reported($0.note, by: alike.map(\.node).uniqued) }
             }
         }
     }
 
-    /// A finding that several nodes or checks share appears once.
+    /// A finding that several groups, nodes or checks share appears once.
     private var gateNotes: [StatusNote] {
-        let lists = leaderView.groups.flatMap { group in
-            [GateFinding.Effect.accepted, .unknown].map { effect in
-                group.gate.filter { $0.effect == effect }
+        [GateFinding.Effect.accepted, .unknown].flatMap { effect in
+            let findings = leaderView.groups.flatMap(\.gate).filter { $0.effect == effect }
+            return findings.grouped(by: \.text).map { text, alike in
+                StatusNote.gate(
+                    evidence: text, isAccepted: effect == .accepted,
+                    on: alike.compactMap(\.node).uniqued)
             }
         }
-        return lists.flatMap { findings in
-            findings.map { finding in
-                StatusNote.gate(
-                    evidence: finding.text, isAccepted: finding.effect == .accepted,
-                    on: findings.filter { $0.text == finding.text }.compactMap(\.node).uniqued)
-            }
-        }.uniqued
     }
 
     private var routerNotes: [StatusNote] {
@@ -148,6 +146,22 @@ extension StatusReport {
                 ahead.earliest > Self.clockTolerance || ahead.latest < -Self.clockTolerance
             else { return nil }
             return .clock(of: node, aheadMicroseconds: ahead.middle, than: local)
+        }
+    }
+}
+
+extension NodeNote {
+    /// The note without the details in which nodes with the same finding differ.
+    fileprivate var common: NodeNote {
+        switch self {
+        case .notAllowed(.unlisted(let entry, let list, _)):
+            .notAllowed(.unlisted(entry, in: list, on: NodeID("")))
+        case .notAllowed(.unprotected(let key, _)): .notAllowed(.unprotected(key, on: NodeID("")))
+        case .loggedError(let shard, let kind, _, let frame, _):
+            .loggedError(
+                ShardID(group: shard.group, generation: shard.generation, rank: .master),
+                kind: kind, line: "", frame: frame, count: 0)
+        default: self
         }
     }
 }

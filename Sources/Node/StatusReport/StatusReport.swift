@@ -52,7 +52,7 @@ struct StatusReport: NodePart {
             members: memberStatus, groups: engines, routers: routers,
             ready: reasons.isEmpty, serving: serving(judge), service: serviceStatus(judge),
             lossCosts: leaderView.lossCosts, reasons: reasons.map(\.text),
-            notes: notes.map(\.text), rollout: rollout.map { ClusterStatus.Rollout($0) },
+            notes: rankedNotes, rollout: rollout.map { ClusterStatus.Rollout($0) },
             undone: undone, traffic: traffic)
     }
 

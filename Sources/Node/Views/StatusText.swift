@@ -130,7 +130,6 @@ extension ClusterStatus.Predecessor {
 }
 
 extension RolloutProgress {
-    fileprivate var isHalted: Bool { wait?.needsOperator == true }
 
     fileprivate var text: String {
         let names = pending.map(\.name).joined(separator: ", ")

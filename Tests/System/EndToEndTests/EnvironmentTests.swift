@@ -93,7 +93,7 @@ extension EndToEnd {
                 #expect(
                     found["GLM_TEST_LEAK"] == "1" && found["LD_LIBRARY_PATH"] == "/of/the/agent")
                 let document = try document(cluster, ["status", "--json"])
-                let notes = document.elements("notes").compactMap(\.stringValue)
+                let notes = Status(json: document).notes
                 for node in cluster.nodes {
                     #expect(
                         notes.contains {

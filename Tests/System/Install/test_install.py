@@ -193,7 +193,7 @@ class ServingCluster(NodesTest):
         node = self.nodes[0]
         node.sh("systemctl restart glm-agent")
         wait_for("the note", lambda: any(
-            node.name in note and "reserved ports" in note for note in node.status()["notes"]), 30)
+            node.name in note["nodes"] and "reserved ports" in note["text"] for note in node.status()["notes"]), 30)
 
     # The unit
 

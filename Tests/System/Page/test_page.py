@@ -201,7 +201,7 @@ class Page(unittest.TestCase):
         self.status["members"][4]["node"] = hostile
         problem = {"severity": "error", "nodes": [hostile], "dies": [], "title": hostile, "sentences": [f"`{hostile}`"]}
         self.open(
-            status=self.status | {"cluster": hostile, "notes": [hostile]}, problems={"problems": [problem]},
+            status=self.status | {"cluster": hostile, "notes": [{"severity": "warning", "nodes": [], "text": hostile}]}, problems={"problems": [problem]},
             events={"sequence": 1, "time": "2026-01-01T00:00:00.000Z", "kind": "ended", "text": hostile})
         for part in ["h1", "#notes", "#problems code", "#spares", "#events"]:
             expect(self.find(part)).to_contain_text(hostile)

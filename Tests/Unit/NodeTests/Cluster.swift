@@ -232,3 +232,7 @@ extension Cluster {
         return try document.value(as: Preview.self)
     }
 }
+
+extension ClusterStatus {
+    var noteTexts: [String] { notes.map(\.text) }
+}

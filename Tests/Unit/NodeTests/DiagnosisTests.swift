@@ -150,7 +150,8 @@ import Testing
                 $0.why.contains("\(count == 1 ? "once" : "\(count) times"): KeyError: 7")
             }
             #expect(
-                try cluster.status(node).notes.contains { $0.contains("KeyError: 7") } == inRank)
+                try cluster.status(node).noteTexts.contains { $0.contains("KeyError: 7") } == inRank
+            )
             return inRank
         }
         #expect(try isShown(on: index) == isNote && isShown(on: leader) == isNote)

@@ -47,6 +47,6 @@ import WireProtocol
     @Test func `a standby that cannot take the address causes a note`() throws {
         let status = try status(.held, .failed(error: "eth0 has no carrier"))
         #expect(status.ready)
-        #expect(status.notes.count { $0.hasSuffix("`endpoint`: eth0 has no carrier") } == 1)
+        #expect(status.noteTexts.count { $0.hasSuffix("`endpoint`: eth0 has no carrier") } == 1)
     }
 }

@@ -49,7 +49,7 @@ import Testing
             cluster.simulation.give(.shard(other.shard, .schedulers(seen)), to: index)
         }
         func notes() throws -> [String] {
-            try cluster.status(0).notes.filter { $0.contains("schedulers") }
+            try cluster.status(0).noteTexts.filter { $0.contains("schedulers") }
         }
         see(3)
         cluster.pass(.seconds(5))

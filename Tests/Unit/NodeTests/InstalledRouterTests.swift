@@ -29,7 +29,8 @@ import Testing
         let router = try #require(try cluster.status(0).allGroups.first { $0.role == .router })
         #expect(router.state == .waiting && router.generation == 0)
         #expect(router.why.contains("the package sglang-router is not installed"), "\(router.why)")
-        #expect(try cluster.status(0).notes.contains { $0.contains("pip install sglang-router") })
+        #expect(
+            try cluster.status(0).noteTexts.contains { $0.contains("pip install sglang-router") })
         for index in cluster.indices {
             cluster.simulation.hosts[index].router = .known([
                 "python3", "-m", "sglang_router.launch_router",
@@ -37,7 +38,7 @@ import Testing
         }
         cluster.settle()
         #expect(tells(cluster, "g1.r0 is launched as sglang"), "\(cluster.story)")
-        #expect(try cluster.status(0).notes == [])
+        #expect(try cluster.status(0).noteTexts == [])
     }
 
     @Test func `a serving worker that sgl-router has not registered is named`() throws {
@@ -56,7 +57,9 @@ import Testing
         cluster.settle()
         #expect(tells(cluster, "g1.r0 is launched as sglang"), "\(cluster.story)")
         #expect(
-            try cluster.status(0).notes.contains { $0.contains("router is unknown: exit code 127") }
+            try cluster.status(0).noteTexts.contains {
+                $0.contains("router is unknown: exit code 127")
+            }
         )
     }
 

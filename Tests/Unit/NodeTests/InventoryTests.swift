@@ -120,18 +120,18 @@ import WireProtocol
         cluster.pass(.seconds(5))
         for index in cluster.indices {
             let status = try cluster.status(index)
-            #expect(status.notes == ["\(cluster.name(2)): \(note)"])
+            #expect(status.noteTexts == ["\(cluster.name(2)): \(note)"])
             #expect(status.ready)
         }
         cluster.simulation.give(.noted(["another", note].map(untuned)), to: 3)
         cluster.pass(.seconds(5))
         for index in cluster.indices {
             let (two, three) = (cluster.name(2), cluster.name(3))
-            let notes = try cluster.status(index).notes
+            let notes = try cluster.status(index).noteTexts
             #expect(notes == ["\(two), \(three): \(note)", "\(three): another"])
         }
         for index in 2...3 { cluster.simulation.give(.noted([]), to: index) }
         cluster.pass(.seconds(5))
-        #expect(try cluster.indices.allSatisfy { try cluster.status($0).notes.isEmpty })
+        #expect(try cluster.indices.allSatisfy { try cluster.status($0).noteTexts.isEmpty })
     }
 }

@@ -353,7 +353,7 @@ import WireProtocol
         }
         cluster.simulation.start()
         cluster.settle()
-        let notes = try cluster.status(0).notes
+        let notes = try cluster.status(0).noteTexts
         #expect(notes.contains("accepted by launch_gate: \(Self.held) (node-4)"), "\(notes)")
         #expect(notes.contains("the launch gate could not find out: /dev/shm: no answer (node-3)"))
     }

@@ -218,7 +218,7 @@ import Testing
         cluster.simulation.boot(3)
         cluster.pass(.seconds(90))
         #expect(cluster.processes == running)
-        let notes = try cluster.status(0).notes
+        let notes = try cluster.status(0).noteTexts
         #expect(notes.count == 1 && notes[0].contains("`glm-agent apply --revision 1`"), "\(notes)")
         #expect(try cluster.ask(0, .propose(.apply(wanted))).isAccepted)
         cluster.wait(.seconds(60)) { serving($0) == ["prefill-0", "decode-0"] }

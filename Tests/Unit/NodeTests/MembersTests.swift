@@ -286,7 +286,9 @@ import WireProtocol
             (try? $0.status(asked).members[index].fileDifferences?.contains("node-9")) == true
         }
         #expect(
-            try cluster.status(asked).notes.contains { $0.contains("lacks node-1") || index == 0 })
+            try cluster.status(asked).noteTexts.contains {
+                $0.contains("lacks node-1") || index == 0
+            })
         #expect(try cluster.machine(index).members == cluster.simulation.nodes)
     }
 
@@ -331,7 +333,7 @@ import WireProtocol
         cluster.wait {
             (try? $0.status(asked).members[index].fileDifferences?.hasPrefix(text)) == true
         }
-        let notes = try cluster.status(asked).notes.filter { $0.contains("other settings") }
+        let notes = try cluster.status(asked).noteTexts.filter { $0.contains("other settings") }
         #expect(notes.count == 1 && notes.first?.hasPrefix(cluster.name(index)) == true)
         // All files are compared with the leader's file. If this node leads, all others differ.
         let lead = MembersOrder.lead(NodeID(cluster.name(index)))

@@ -49,7 +49,7 @@ import Testing
                 == agreed.deployment)
         let told = cluster.simulation.transcript.filter { $0.contains("the agreed state differed") }
         #expect(told.count == 1 && told[0].contains("\(cluster.name(follower)): "), "\(told)")
-        let notes = try cluster.status(follower).notes
+        let notes = try cluster.status(follower).noteTexts
         #expect(notes == [])
         #expect(cluster.processes == running)
     }
@@ -66,7 +66,7 @@ import Testing
         cluster.wait { (try? $0.group("decode-0", by: 0).generation) == 2 }
         cluster.settle()
         let note = "cannot use 1 of the agreed rows, such as event/new: it cannot be decoded"
-        #expect(try cluster.status(0).notes.contains { $0.contains(note) })
+        #expect(try cluster.status(0).noteTexts.contains { $0.contains(note) })
     }
 
     @Test

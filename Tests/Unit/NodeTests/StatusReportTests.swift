@@ -48,7 +48,8 @@ import WireProtocol
         report.agent.rejectingSecret = [others[0]]
         #expect(report.connectionProblems == [.secretDiffers(from: [others[0]])])
         #expect(report.blockingConnectionProblems.isEmpty)
-        #expect(report.status.notes.last?.hasPrefix("this node and node-2 have different") == true)
+        #expect(
+            report.status.noteTexts.last?.hasPrefix("this node and node-2 have different") == true)
         report.agent.rejectingSecret = others
         #expect(report.connectionProblems.isEmpty)
         #expect(report.status.reasons.first == ConnectionProblem.secretRejectedByAll.text)

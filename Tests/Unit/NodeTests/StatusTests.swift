@@ -91,7 +91,7 @@ import WireProtocol
                 "an election needs 3 voters with an intact Raft log. Intact: node-4, node-5. New or copied disk: "
                     + "node-3. Unreachable: node-1, node-2. Start the agent on one unreachable node"
             ), "\(reasons)")
-        let notes = try cluster.status(2).notes
+        let notes = try cluster.status(2).noteTexts
         #expect(notes.contains { $0.contains("knows again what is agreed. Leave") }, "\(notes)")
     }
 
@@ -139,7 +139,7 @@ import WireProtocol
         #expect(!reasons.contains { $0.contains("its log ends") })
     }
 
-    @Test func `a note of several nodes appears once with the names of all of them`() throws {
+    @Test func `a note of several nodes appears once, and a warning stands above it`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         for index in [0, 2, 3] {
@@ -150,11 +150,26 @@ import WireProtocol
         cluster.pass(.seconds(5))
         let nodes = [0, 2, 3].map(cluster.name).joined(separator: ", ")
         #expect(
-            try cluster.status(1).notes
+            try cluster.status(1).noteTexts
                 == [
-                    "\(nodes): swap is on",
                     "\(cluster.name(1)): /a.sh does not exist; engines start without it",
+                    "\(nodes): swap is on",
                 ])
+    }
+
+    @Test func `files that allow no engine are one error, which comes first`() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 4)
+        cluster.settle()
+        cluster.simulation.give(.noted([.untuned(setting: "swap is on", wasTried: false)]), to: 0)
+        for index in 1...3 {
+            let node = NodeID("node-\(index + 1)")
+            cluster.simulation.give(
+                .noted([.notAllowed(.unlisted("/data/next", in: .settings, on: node))]), to: index)
+        }
+        cluster.pass(.seconds(5))
+        let notes = try cluster.status(0).notes
+        #expect(notes.map(\.severity) == [.error, .info])
+        #expect(notes.first?.nodes == ["node-2", "node-3", "node-4"])
     }
 
     @Test func `files with a deployment that was never applied are one note, until it is applied`()
@@ -168,7 +183,7 @@ import WireProtocol
         cluster.pass(.seconds(10))
         let status = try cluster.status(3)
         #expect(
-            status.notes == [
+            status.noteTexts == [
                 "the deployment in the file of node-1, node-2 was never applied. It differs from "
                     + "revision 1 on node-1 in timing.settle_after. To compare them, run there: "
                     + "glm-agent plan --diff agent.yaml"
@@ -176,7 +191,7 @@ import WireProtocol
         #expect(status.members.allSatisfy { $0.fileDifferences == nil })
         #expect(try cluster.ask(0, .propose(.apply(new))).isAccepted)
         cluster.pass(.seconds(10))
-        #expect(try cluster.status(0).notes == [], "the other files have revision 1")
+        #expect(try cluster.status(0).noteTexts == [], "the other files have revision 1")
     }
 
     @Test func `without a leader the status says that the plan waits for the leader`() throws {
@@ -188,7 +203,9 @@ import WireProtocol
         #expect(machine.planNotes == ["only a leader can plan, and there is none: \(missing)"])
         let status = try cluster.status(0)
         #expect(status.profile == nil)
-        #expect(status.notes.first?.contains(Shape.onePrefill.rawValue) == true, "\(status.notes)")
+        #expect(
+            status.noteTexts.first?.contains(Shape.onePrefill.rawValue) == true,
+            "\(status.noteTexts)")
         #expect(status.quorum.why == missing)
         #expect(status.reasons.count == 1, "the plan waits for the leader alone: \(status.reasons)")
     }

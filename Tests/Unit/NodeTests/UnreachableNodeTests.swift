@@ -38,7 +38,7 @@ import WireProtocol
         let second = try #require(cluster.leader)
         #expect(second != far)
         cluster.pass(.seconds(15))
-        let notes = try cluster.status(second).notes
+        let notes = try cluster.status(second).noteTexts
         #expect(!notes.contains { $0.contains("does not reach") }, "\(notes)")
         cluster.settle()
         cluster.pass(.seconds(30))
@@ -79,7 +79,7 @@ import WireProtocol
         }
         // Each voter becomes the leader once, but none of them can reach the node.
         cluster.wait(.seconds(90)) { cluster in
-            let notes = cluster.leader.flatMap { try? cluster.status($0).notes } ?? []
+            let notes = cluster.leader.flatMap { try? cluster.status($0).noteTexts } ?? []
             return notes.contains { $0.contains("\(cluster.name(far)) does not reach") }
         }
         #expect(

@@ -136,8 +136,11 @@ function problemList({ problems }) {
     more.length > 0 && element("details", {}, element("summary", {}, `${more.length} more`), element("div.cards", {}, more)));
 }
 
+/** The errors among the notes are in the list of problems. */
 function noteList({ status }) {
-  return status.notes.length > 0 && section("notes", "Notes", "", element("div.card", {}, status.notes.map(sentence)));
+  const rows = status.notes.filter((note) => note.severity !== "error").map((note) =>
+    element("li", {}, badge(note.severity === "info" ? "neutral" : note.severity, note.severity), sentence(note.text)));
+  return rows.length > 0 && section("notes", "Notes", "", element("ol.card", {}, rows));
 }
 
 // Traffic

@@ -141,11 +141,16 @@ struct StatusView {
         (status.rollout?.predecessors ?? []).filter { $0.group == group.name }.map(\.text)
     }
 
-    /// The launch obstacles, each with its remedy.
+    /// The launch obstacles, each with its remedy. An obstacle that several nodes share appears once.
     private func obstacles(of group: ClusterStatus.Group) -> [String] {
-        group.gate.filter { $0.effect == .blocks }.map { finding in
-            let place = [finding.node?.name, finding.dies.isEmpty ? nil : finding.dies.shown]
-                .compactMap { $0 }.joined(separator: ", ")
+        let common = group.gate.filter { $0.effect == .blocks }.grouped {
+            GateFinding(
+                .blocks, $0.check, node: nil, dies: $0.dies, evidence: $0.evidence,
+                remedy: $0.remedy)
+        }
+        return common.map { finding, alike in
+            let dies = finding.dies.isEmpty ? [] : [finding.dies.shown]
+            let place = (alike.compactMap(\.node?.name) + dies).joined(separator: ", ")
             return "check \(finding.check.number)\(place.isEmpty ? "" : ": \(place)"): "
                 + "\(finding.evidence); \(finding.remedy)"
         }
@@ -199,19 +204,30 @@ struct StatusView {
         return [screen.styled("ROUTERS", .heading)] + screen.lines(table)
     }
 
-    private var reasons: [String] { section("NOT READY BECAUSE", status.reasons) }
+    private var reasons: [String] { section("NOT READY BECAUSE", status.reasons.map(\.printable)) }
 
     /// A group that was removed has no row, so its predecessor appears here.
     private var notes: [String] {
         let names = status.allGroups.map(\.name)
         let removed = (status.rollout?.predecessors ?? []).filter { !names.contains($0.group) }
-        return section("NOTES", status.notes + removed.map { "\($0.group): \($0.text)" })
+        let lines = status.notes.map { line($0.severity, $0.text) }
+        return section("NOTES", lines + removed.map { line(.info, "\($0.group): \($0.text)") })
+    }
+
+    private func line(_ severity: ClusterStatus.Note.Severity, _ text: String) -> String {
+        let style: Style =
+            switch severity {
+            case .error: .bad
+            case .warning: .attention
+            case .info: .plain
+            }
+        return "\(screen.styled(severity.rawValue, style)): \(text.printable)"
     }
 
     /// A heading and its items. Empty if there are no items.
     private func section(_ heading: String, _ items: [String]) -> [String] {
         guard !items.isEmpty else { return [] }
-        return [screen.styled(heading, .heading)] + items.map { "  \($0.printable)" }
+        return [screen.styled(heading, .heading)] + items.map { "  \($0)" }
     }
 
     private var page: [String] {

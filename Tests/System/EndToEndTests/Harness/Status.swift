@@ -34,7 +34,7 @@ struct Status {
     var isReady: Bool { json["ready"] == true && launches.allSatisfy { !$0.pids.contains(nil) } }
     var hasQuorum: Bool { json["quorum"]?["ok"] == true }
     var reasons: [String] { json.elements("reasons").compactMap(\.stringValue) }
-    var notes: [String] { json.elements("notes").compactMap(\.stringValue) }
+    var notes: [String] { json.elements("notes").map { $0.text("text") } }
     var ageSeconds: Double? { json["age_seconds"]?.numberValue }
 
     /// The state of each member, by node name.

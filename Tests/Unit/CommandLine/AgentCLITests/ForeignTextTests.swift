@@ -30,7 +30,7 @@ import Testing
         ).text
         status.groups[0].why = hostile
         status.reasons = [hostile, hostile]
-        status.notes = [hostile]
+        status.notes = [.init(severity: .error, text: hostile)]
         let text = StatusView(status: status, screen: Screen(colour: false, now: StatusSamples.now))
             .text
         #expect(!text.contains("\u{1B}") && !text.contains("\u{9B}"))

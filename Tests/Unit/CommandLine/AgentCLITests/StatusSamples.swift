@@ -135,7 +135,9 @@ enum StatusSamples {
         status.serving = false
         status.service = service(.notServing, .change, down: .prefill, waitsFor: .decision)
         status.reasons = ["prefill-0 is waiting: \(group.why); no prefill group serves"]
-        status.notes = ["accepted by launch_gate: die 7 health is Alarm (node-1)"]
+        status.notes = [
+            .init(severity: .info, text: "accepted by launch_gate: die 7 health is Alarm (node-1)")
+        ]
         return status
     }()
 
@@ -145,7 +147,9 @@ enum StatusSamples {
         status.groups[0].generation = 4
         status.groups[0].restarts = 1
         status.groups[0].lastFailure = failure
-        status.notes = ["node-1 has another deployment in its file than is agreed (of-old)"]
+        status.notes = [
+            .init(severity: .warning, nodes: ["node-1"], text: "node-1: /a.sh does not exist")
+        ]
         status.routers[0].lastFailure = .init(
             generation: 1, time: start, kind: .nodeLost,
             why: "node-1, which held rank 0, is gone", node: "node-1", rank: 0, logTail: [])

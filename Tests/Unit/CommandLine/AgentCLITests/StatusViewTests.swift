@@ -1,5 +1,6 @@
 // Tests the text and JSON output of the status against recorded files. Another check compares the JSON with the schema.
 
+import Doctor
 import Base
 import ClusterState
 import Membership
@@ -34,6 +35,31 @@ import Testing
         #expect(text.contains("alive, spare") && text.contains("alive, cordoned"), "\(text)")
         let note = "avoided for 10 min more: it crashes; to end that: glm-agent uncordon node-1"
         #expect(text.contains(note) && !text.contains("an order"), "\(text)")
+    }
+
+    @Test func `a launch obstacle of several nodes is one line`() {
+        var status = StatusSamples.ready
+        status.groups[0].gate = ["node-1", "node-2"].map {
+            .init(.blocks, .holders, node: NodeID($0), evidence: "held", remedy: "end it")
+        }
+        #expect(StatusView(status: status).text.contains("check 1: node-1, node-2: held; end it\n"))
+    }
+
+    @Test func `only an error among the notes is a problem, and a suspicion is none`() {
+        var status = StatusSamples.ready
+        for index in status.members.indices { status.members[index].inventory = nil }
+        status.members[0].taints = [
+            .init(cause: .failures, effect: .preferNoSchedule, why: "it crashes")
+        ]
+        status.notes = [
+            .init(severity: .warning, text: "a clock"), .init(severity: .info, text: "swap"),
+        ]
+        #expect(ProblemsAnswer(status).text(on: Screen()) == "No problem is known.\n")
+        status.notes.append(
+            .init(severity: .error, nodes: ["a", "b"], text: "no engine can start"))
+        #expect(
+            ProblemsAnswer(status).text(on: Screen(colour: false, now: StatusSamples.now))
+                == "error: a, b need an operator\n  no engine can start\n")
     }
 
     private func answer(_ members: [ClusterStatus.Member]) -> MembersAnswer {

@@ -1,0 +1,54 @@
+// How severe each note is. The switches list every case, so that the author of a new note must decide about it.
+
+import Base
+import Supervision
+import WireProtocol
+
+extension StatusReport {
+    /// The most severe notes come first. Those of one severity keep their order.
+    var rankedNotes: [ClusterStatus.Note] {
+        let all = notes.map {
+            ClusterStatus.Note(
+                severity: $0.severity, nodes: $0.reporters.map(\.name), text: $0.text)
+        }
+        return ClusterStatus.Note.Severity.allCases.flatMap { severity in
+            all.filter { $0.severity == severity }
+        }
+    }
+}
+
+extension StatusNote {
+    fileprivate var severity: ClusterStatus.Note.Severity {
+        switch self {
+        case .reported(let note, _): note.severity
+        case .rollout(let rollout): rollout.isHalted ? .error : .info
+        // `why` has its own problem for a refused node. It is no error if an operator has revoked the node.
+        case .connection(.distrust): .warning
+        case .mixedMemFabric, .blockedRouter, .connection: .error
+        case .undone, .fallback, .transferMismatch, .differingFiles, .unasked, .onProbation,
+            .cannotHoldAddress, .clock:
+            .warning
+        case .unagreed, .gate: .info
+        }
+    }
+
+    fileprivate var reporters: [NodeID] {
+        if case .reported(_, let nodes) = self { nodes } else { [] }
+    }
+}
+
+extension NodeNote {
+    fileprivate var severity: ClusterStatus.Note.Severity {
+        switch self {
+        case .notAllowed, .ofFormerCluster, .trouble, .unkillable, .abandoned, .unusableRows: .error
+        case .untuned(_, wasTried: false), .fixedWorkers, .routerWarning, .canary(.noMetrics),
+            .canary(.noProgressCounters):
+            .info
+        case .planWaits, .deploymentDifference, .nodesDifference, .settingsDifference, .unreachable,
+            .canary, .unreachableWorker, .openBreaker, .unregisteredWorker, .unwatchedSchedulers,
+            .loggedError, .missingScript, .unsourcedScripts, .untuned, .hangingWrite, .slowWrite,
+            .restored, .formerLog, .unreadableLogs, .failingWebhook, .differingState:
+            .warning
+        }
+    }
+}
