@@ -5,7 +5,7 @@
 public import Base
 
 /// What a reader who may not see the logs gets in place of a text of an engine.
-public let hiddenEngineText = "<needs the role read>"
+public let hiddenEngineText = "(only the role read sees the text of an engine)"
 
 /// A log finding of one rank, with its time converted to the leader's clock.
 public struct RankFinding: Hashable, Sendable {

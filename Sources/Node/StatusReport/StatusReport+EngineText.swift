@@ -34,7 +34,7 @@ extension NodeReport {
                 return note
             }
             return .loggedError(
-                shard, kind: kind, line: hiddenEngineText, frame: frame, count: count)
+                shard, kind: kind, line: "", frame: frame, count: count)
         }
         return report
     }

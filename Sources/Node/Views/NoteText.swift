@@ -124,7 +124,9 @@ extension NodeNote {
     private static func text(of kind: String, _ line: String, _ frame: String?, _ count: Int)
         -> String
     {
-        "\(FailureKind.named(kind).title), \(count == 1 ? "once" : "\(count) times"): \(line)"
+        let often = count == 1 ? "once" : "\(count) times"
+        // A reader who may not see the logs gets no line.
+        return "\(FailureKind.named(kind).title), \(often)\(line.isEmpty ? "" : ": \(line)")"
             + "\(frame.map { ", at \($0)" } ?? ""); `glm-agent explain \(kind)` says what to do"
     }
 

@@ -196,6 +196,18 @@ class Page(unittest.TestCase):
         self.assertEqual(self.page.evaluate("getSelection().toString()"), text)
         self.look("keyboard")
 
+    def test_notes_stand_below_the_nodes_and_the_holder_of_the_address_is_marked(self):
+        [router] = self.status["routers"]
+        self.open(status=self.status | {
+            "endpoint": "http://10.0.0.100:6688",
+            "routers": [router | {"holds_address": True}, router | {"name": "router-1", "holds_address": False}],
+            "notes": [{"severity": severity, "nodes": [], "text": "A fact."} for severity in ["warning", "info"]]})
+        expect(self.find("#notes .badge")).to_have_text(["▲ warning", "○ info"])
+        self.assertGreater(self.find("#notes").bounding_box()["y"], self.find("#groups").bounding_box()["y"])
+        expect(self.find("#group-router")).to_contain_text("holds the address of http://10.0.0.100:6688")
+        expect(self.find("#group-router-1")).not_to_contain_text("holds the address")
+        self.look("notes")
+
     def test_no_text_becomes_html(self):
         hostile = '"><img src=x onerror=alert(1)>' + "x" * 200
         self.status["members"][4]["node"] = hostile

@@ -55,6 +55,14 @@ import WireProtocol
         #expect(report.status.reasons.first == ConnectionProblem.secretRejectedByAll.text)
     }
 
+    @Test func `a reader without the logs gets a logged error without its line`() throws {
+        let shard = ShardID(group: GroupName("decode-0"), generation: Generation(1), rank: .master)
+        let note = NodeNote.loggedError(
+            shard, kind: "error-line", line: "secret", frame: nil, count: 3)
+        let texts = report(try AgreedLog(), notes: [note]).withoutEngineText.status.noteTexts
+        #expect(texts.contains { $0.contains(", 3 times; `glm-agent explain") }, "\(texts)")
+    }
+
     @Test(arguments: [
         (
             NodeNote.planWaits(.firstReport(NodeID("a"))),

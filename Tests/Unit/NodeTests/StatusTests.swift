@@ -5,6 +5,7 @@ import ClusterState
 import Supervision
 @testable import Node
 import Planning
+import Profiles
 import Testing
 import WireProtocol
 

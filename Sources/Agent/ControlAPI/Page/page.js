@@ -268,6 +268,7 @@ function groupCard(data, group) {
       element("h3", {}, group.name), badge(tone, isStale ? `was ${group.state}` : group.state)),
     body,
     remark(list(
+      group.holds_address && `holds the address of ${status.endpoint}`,
       `generation ${group.generation}`, group.next_launch && `next launch at ${clock(group.next_launch)}`,
       group.serving && groupLoad(status.traffic?.groups.find((load) => load.name === group.name)))),
     (status.rollout?.predecessors ?? []).filter((old) => old.group === group.name).map((old) =>
@@ -326,7 +327,7 @@ function render() {
   patch(document.getElementById("outdated"), [warning && badge("warning", warning)]);
   if (!latest) return;
   document.title = list(verdict(latest, warning)[1], latest.status.cluster, "glm-agent");
-  const parts = [servicePanel, problemList, noteList, trafficPanel, groupList, eventList].map((part) => part({ ...latest, isOld: warning }));
+  const parts = [servicePanel, problemList, trafficPanel, groupList, noteList, eventList].map((part) => part({ ...latest, isOld: warning }));
   patch(document.getElementById("cluster"), [head(latest, warning), ...parts]);
 }
 

@@ -4,7 +4,7 @@
 import Base
 import Supervision
 @testable import ClusterState
-import Node
+@testable import Node
 import Testing
 
 @testable import AgentCLI
