@@ -66,6 +66,33 @@ extension EndToEnd {
             #expect(hosts.flatMap(\.violations).isEmpty)
         }
 
+        @Test func `no command reports a problem while our engines hold the dies of untuned hosts`()
+            throws
+        {
+            let hosts = try (1...4).map {
+                try PretendNode(["server": "\($0)", "hostname": "a3-\($0)", "swappiness": "60"])
+            }
+            var settings = ClusterSettings()
+            settings.hostTuning = "check"
+            settings.hostRoots = hosts.map(\.directory)
+            try TestCluster.run(settings) { cluster in
+                let ranks = try cluster.waitUntilReady().groups.flatMap(\.ranks)
+                for (node, host) in zip(cluster.nodes, hosts) {
+                    let pid = try #require(ranks.first { $0.node == node.name }?.pid)
+                    try host.set(["processes": "\(pid):0:58953:python3"])
+                }
+                // An agent keeps its inventory for 10 s.
+                cluster.pause(.seconds(11))
+                let (code, document) = try doctorReport(cluster, cluster.nodes[0])
+                #expect(code == 0, "\(document.compact)")
+                #expect(document["checks"]?[1]?["state"] == "ok")
+                #expect(
+                    try cluster.ask(cluster.nodes[0], ["why"]).output == "No problem is known.\n")
+                let notes = try cluster.status(cluster.nodes[0]).json.elements("notes")
+                #expect(notes.map { $0.text("severity") }.uniqued == ["info"], "\(notes)")
+            }
+        }
+
         @Test func `the doctor reports a node whose agent is dead`() throws {
             try TestCluster.run(ClusterSettings(topology: .mixed, spares: 1)) { cluster in
                 _ = try cluster.waitUntilReady()

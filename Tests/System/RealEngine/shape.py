@@ -7,11 +7,12 @@ ENGINE is `sglang` or `rehearsal`. Both must meet the same expectations, so they
 import concurrent.futures
 import json
 import os
+import re
 import signal
 import sys
 import time
 
-from lab import LabError, Network, ask, chat, expect, isolate, wait_for
+from lab import LabError, Network, ask, chat, expect, isolate, poll, wait_for
 from lab.engines import ENGINES, Rehearsal, SGLang
 from lab.service import START_SECONDS, Service
 
@@ -36,6 +37,10 @@ START_LINES = [
     "Init parallel begin", "Init parallel ends", "Load weight begin", "Load weight end",
     "KV Cache is allocated", "Memory pool end", "Uvicorn running on", "The server is fired up",
 ]
+# The samples on which the rules in Deploy/Monitoring/alerts.yml fire if they last.
+ALERTING = re.compile(
+    r'^glm_agent_(?:(?:serving|quorum) 0|group_failures\{.*\} (?![01]$).*|bottleneck\{kind="(?!none|idle|unknown).* 1'
+    r"|(?:reduced|group_needs_operator|member_lost|unhealthy_dies|webhook_failing)\S* [1-9].*)$", re.M)
 
 
 def log_of(service, shard):
@@ -89,10 +94,28 @@ def check_start(service):
     for shard, ranks in ("prefill-0.g1.r1", "PP1"), ("decode-0.g1.r1", "DP1 TP1"):
         expect(f"schedulers of {shard}", [found["ranks"] for found in record_of(service, shard, "schedulers")["schedulers"]], [ranks])
     expect("routers", len(service.status()["routers"]), 2)
-    expect("notes of the status", service.status()["notes"], [])
     for path, codes in ENDPOINTS.items():
         expect(path, (ask(DECODE + path)[0], ask(DECODE_RANK_1 + path)[0]), codes)
     expect("health of the bootstrap server", ask(f"{BOOTSTRAP}/health")[0], 200)
+
+
+def complaints(service):
+    """What `status`, `why`, `top`, `doctor` and the alerts object to. The page shows the notes and the problems."""
+    def ask_for(command):
+        return json.loads(service.glm(command, "--json", check=False).stdout)
+
+    status, stage = ask_for("status"), ask_for("top")["bottleneck"]
+    found = status["reasons"] + status["notes"] + ask_for("why")["problems"] + ([stage["sentence"]] if stage["stage"] else [])
+    # The warnings of the doctor are about this machine, which is no NPU node. The rehearsal engine has no weights.
+    excused = [12] if isinstance(service.engine, Rehearsal) else []
+    found += [finding for finding in ask_for("doctor")["findings"] if finding["severity"] == "error" and finding["check"] not in excused]
+    return found + ALERTING.findall(service.nodes[0].get("/metrics"))
+
+
+def check_silence(service, seconds=0):
+    """An error in a log is a note for two minutes, so the traces of a failure get some `seconds` to disappear."""
+    poll(lambda: not complaints(service), seconds, pause=2)
+    expect("complaints about a healthy cluster", complaints(service), [])
 
 
 def check_requests_without_router():
@@ -187,12 +210,14 @@ def main(name):
         wait_until_ready(service, decode_generation=1)
         check_answers(service)
         check_start(service)
+        check_silence(service)
         if name == SGLang.name:
             check_canary(service)
             check_metrics(service, engine.question(6, 16))
         check_requests_without_router()
         check_killed_shard(service)
         check_answers(service)
+        check_silence(service, seconds=150)
         check_ends(service)
 
 
