@@ -26,15 +26,38 @@ struct Survey: Sendable {
     mutating func observe(_ cluster: ClusterKnowledge, into seen: inout Observations) {
         (former, known) = (known, [:])
         let state = cluster.state
-        guard let plan = state.plan, let engine = plan.groups.first(where: \.role.isEngine) else {
-            return
+        let engines = state.plan?.groups.filter(\.role.isEngine) ?? []
+        let busy = Set(engines.flatMap(\.nodes))
+        let spares = cluster.view.contacts.members.map(\.node).filter {
+            !busy.contains($0) && !state.runsEngine(on: $0)
         }
-        guard GateRules(cluster: cluster).scope(of: engine)?.examinesHosts ?? false else {
-            for taint in state.taints where taint.impairment != nil {
+        guard let engine = engines.first else { return }
+        if GateRules(cluster: cluster).scope(of: engine)?.examinesHosts ?? false {
+            let reference = judgeGroups(cluster, into: &seen)
+            for spare in spares where !reference.isEmpty {
+                guard let findings = findings(of: reference + [spare], cluster) else { continue }
+                seen.impairments[spare] = .some(
+                    impairment(
+                        of: spare, findings.against(spare, among: reference + [spare]), cluster))
+            }
+        } else {
+            for taint in state.taints
+            where taint.impairment != nil && cluster.reports[taint.node] != nil {
                 seen.impairments[taint.node] = .some(nil)
             }
-            return
         }
+        for spare in spares {
+            for case .notAllowed(let objection) in cluster.reports[spare]?.notes ?? [] {
+                seen.impairments[spare] = Impairment(.unfit, objection.text)
+            }
+        }
+    }
+
+    /// - Returns: the nodes of the largest group that serves.
+    private mutating func judgeGroups(_ cluster: ClusterKnowledge, into seen: inout Observations)
+        -> [NodeID]
+    {
+        let state = cluster.state
         var reference: [NodeID] = []
         for instance in state.instances where instance.role.isEngine && instance.takesTraffic {
             guard let findings = findings(of: instance.nodes, cluster) else { continue }
@@ -56,21 +79,7 @@ struct Survey: Sendable {
             }
             .prefix(Self.errorLimit).map(state.fingerprint)
         }
-        let busy = Set(plan.groups.filter(\.role.isEngine).flatMap(\.nodes))
-        for spare in cluster.view.contacts.members.map(\.node)
-        where !busy.contains(spare) && !state.runsEngine(on: spare) {
-            if case .notAllowed(let objection) = cluster.reports[spare]?.notes.first(
-                where: \.isRefusal)
-            {
-                seen.impairments[spare] = Impairment(
-                    .unfit, "its file does not allow the deployment: \(objection.text)")
-            } else if !reference.isEmpty, let findings = findings(of: reference + [spare], cluster)
-            {
-                seen.impairments[spare] = .some(
-                    impairment(
-                        of: spare, findings.against(spare, among: reference + [spare]), cluster))
-            }
-        }
+        return reference
     }
 
     private func impairment(of node: NodeID, _ findings: [GateFinding], _ cluster: ClusterKnowledge)
@@ -101,10 +110,6 @@ struct Survey: Sendable {
             .gate(accepting: GateRules(cluster: cluster).accepted).filter { $0.effect != .unknown }
         return known[subject]
     }
-}
-
-extension NodeNote {
-    fileprivate var isRefusal: Bool { if case .notAllowed = self { true } else { false } }
 }
 
 extension ReplicatedState {

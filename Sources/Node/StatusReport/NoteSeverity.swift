@@ -1,5 +1,6 @@
 // How severe each note is. The switches list every case, so that the author of a new note must decide about it.
 
+import Doctor
 import Base
 import Supervision
 import WireProtocol
@@ -28,6 +29,7 @@ extension StatusNote {
         case .undone, .fallback, .transferMismatch, .differingFiles, .unasked, .onProbation,
             .cannotHoldAddress, .clock:
             .warning
+        case .gate(_, .risk, _): .warning
         case .unagreed, .gate: .info
         }
     }

@@ -31,7 +31,7 @@ enum StatusNote: Hashable {
     /// These nodes report the same note.
     case reported(NodeNote, by: [NodeID])
     /// A finding of the launch gate that does not block, with the nodes that have it.
-    case gate(evidence: String, isAccepted: Bool, on: [NodeID])
+    case gate(evidence: String, GateFinding.Effect, on: [NodeID])
     /// A finding that blocks a router. The entry of a router in the status has no list of findings.
     case blockedRouter(GroupName, GateFinding)
     /// The node of a router could not take over the floating address.
@@ -107,11 +107,13 @@ extension StatusReport {
 
     /// A finding that several groups, nodes or checks share appears once.
     private var gateNotes: [StatusNote] {
-        [GateFinding.Effect.accepted, .unknown].flatMap { effect in
-            let findings = leaderView.groups.flatMap(\.gate).filter { $0.effect == effect }
+        [GateFinding.Effect.risk, .accepted, .unknown].flatMap { effect in
+            // A group that serves has refuted the risks of its start.
+            let findings = leaderView.groups.filter { effect != .risk || $0.condition != .ready }
+                .flatMap(\.gate).filter { $0.effect == effect }
             return findings.grouped(by: \.text).map { text, alike in
                 StatusNote.gate(
-                    evidence: text, isAccepted: effect == .accepted,
+                    evidence: text, effect,
                     on: alike.compactMap(\.node).uniqued)
             }
         }

@@ -95,8 +95,11 @@ extension StatusNote {
                 + "or the vote is changing. \(nodes.count == 1 ? "Its vote does" : "Their votes do") not count in "
                 + "full until the node knows again what is agreed. Leave the other voters running until then"
         case .reported(let note, let nodes): "\(nodes.names): \(note.text(on: nodes[0]))"
-        case .gate(let evidence, let isAccepted, let nodes):
-            "\(isAccepted ? "accepted by launch_gate" : "the launch gate could not find out"): \(evidence)"
+        case .gate(let evidence, let effect, let nodes):
+            (effect == .accepted
+                ? "accepted by launch_gate"
+                : effect == .risk ? "a start may fail" : "the launch gate could not find out")
+                + ": \(evidence)"
                 + (nodes.isEmpty ? "" : " (\(nodes.names))")
         case .blockedRouter(let router, let finding):
             "\(router) cannot start: \(finding.text); \(finding.remedy)"

@@ -183,6 +183,9 @@ class Prometheus(ClusterTest):
             run(ROOT / "Tests/Support/PretendNode/make-root", self.directory / "root", "alarm=5")
             self.cluster[5].end()
             self.cluster[5].start(host_root=str(self.directory / "root"))
+        with self.raises("GlmSpareUseless", member="node-5"):
+            self.cluster[5].end()
+            self.cluster[5].start(engine=["/bin/true"])
         with self.raises("GlmWebhookFailing", webhook="notify[0]"):
             self.glm("drill", "kill-shard", "decode-0/1", "--yes")
         self.wait_until_ready()
