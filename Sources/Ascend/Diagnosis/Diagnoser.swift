@@ -34,6 +34,7 @@ public enum Diagnoser {
         let relevant = relevant(errors.filter { $0.role != .hint })
         let candidates = relevant.filter { $0.role != .consequence }
         let strongest = first(of: candidates.isEmpty ? relevant : candidates)
+            .map { narrowed($0, among: candidates) }
         guard let first = hint(instead: strongest, among: errors) ?? strongest else { return nil }
         let blamed =
             blamed(by: first, relevant, nodes: nodes, addresses: addresses)
@@ -46,6 +47,9 @@ public enum Diagnoser {
             phases.values.contains(.ready)
             ? .ready : blamed == nil ? context.phase ?? phases[rank] : phases[rank]
         context.nearby = nearby(first, among: errors)
+        if context.frames.isEmpty, first.role == .witness {
+            context.frames = sampledFrames(beside: first, among: errors)
+        }
         let asked = FailureKind.named(first.finding.kind).hostFacts
         context.host = sorted.filter { $0.rank == rank && asked.contains($0.finding.kind) }
             .map(\.finding.line)
@@ -60,6 +64,18 @@ public enum Diagnoser {
             time: first.time, accuser: blamed == nil ? nil : first.rank,
             tiedRanks: tiedRanks(of: first, among: candidates).filter { $0 != rank },
             otherFindings: otherFindings(of: first, among: relevant), context: context)
+    }
+
+    /// A rank that serves on reports one trouble in many ways. The entry that stands first in the table is the most
+    /// special one, even if its line came later.
+    private static func narrowed(_ first: RankFinding, among findings: [RankFinding]) -> RankFinding
+    {
+        func isOfService(_ seen: RankFinding) -> Bool {
+            let kind = FailureKind.named(seen.finding.kind)
+            return seen.rank == first.rank && kind.isSeenAlive && !kind.isGeneral
+        }
+        guard first.role == .witness, isOfService(first) else { return first }
+        return ([first] + findings.filter(isOfService)).min { place($0) < place($1) } ?? first
     }
 
     /// The last hint of a process that has ended by itself without another error, or of an engine that hangs.
@@ -77,14 +93,31 @@ public enum Diagnoser {
     /// The first and the last other error of the same rank, if the finding itself gives no certain reason.
     private static func nearby(_ first: RankFinding, among errors: [RankFinding]) -> [String] {
         let isCertain = first.role == .cause && !first.finding.known.isGuess
-        guard !isCertain, first.finding.kind != FailureKind.exception.id else { return [] }
+        guard !isCertain else { return [] }
         let codes = ErrorCode.all(in: Array(first.finding.line.utf8))
         guard !codes.contains(where: ErrorCode.hasLetters) else { return [] }
-        let lines = errors.filter {
+        // An exception has its own message. An unknown line adds to it only if it stands right above the traceback.
+        let telling = errors.filter {
+            first.finding.kind != FailureKind.exception.id
+                || FailureKind.named($0.finding.kind).detail > 1
+                || $0.finding.position == first.finding.position - 1
+        }
+        let lines = telling.filter {
             $0.rank == first.rank && [.hint, .wrapper].contains($0.role)
+                && $0.finding.kind != FailureKind.stackDump.id
                 && $0.finding.line != first.finding.line && isShortlyBefore($0, first)
         }.map { $0.finding.line.shortened(to: 300) }
         return Array(lines.prefix(1) + lines.suffix(1)).uniqued
+    }
+
+    /// Where py-spy found a scheduler of the same rank. SGLang logs that before or after the line of its watchdog.
+    private static func sampledFrames(beside first: RankFinding, among errors: [RankFinding])
+        -> [String]
+    {
+        errors.first {
+            $0.rank == first.rank && $0.finding.kind == FailureKind.stackDump.id
+                && (isShortlyBefore($0, first) || isShortlyBefore(first, $0))
+        }?.finding.context.frames ?? []
     }
 
     private static func isShortlyBefore(_ one: RankFinding, _ other: RankFinding) -> Bool {

@@ -46,10 +46,7 @@ extension ErrorRecord {
             $0.kind != .errorLine && (form != .line || !$0.kind.needsException)
         }
         func best(_ role: FailureKind.Role) -> (kind: FailureKind, line: Line)? {
-            known.filter { $0.kind.role == role }.min {
-                FaultTable.standard.place(of: $0.kind.id)
-                    < FaultTable.standard.place(of: $1.kind.id)
-            }
+            known.filter { $0.kind.role == role }.min { $0.kind.place < $1.kind.place }
         }
         let decisive = best(.cause) ?? best(.witness)
         if let announcement {

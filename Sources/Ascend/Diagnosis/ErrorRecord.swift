@@ -18,10 +18,9 @@ struct ErrorRecord: Hashable, Sendable {
     /// One exception of a chain.
     struct Part: Hashable, Sendable {
         var lines: [Line] = []
-        var innermost: StackFrame?
-        var ofSGLang: StackFrame?
+        var stack = Stack()
 
-        var frames: [String] { [innermost, ofSGLang].compactMap { $0?.text }.uniqued }
+        var frames: [String] { stack.texts }
     }
 
     enum Form: Hashable, Sendable { case line, exception, abort, dump }
@@ -35,6 +34,7 @@ struct ErrorRecord: Hashable, Sendable {
         /// The next exception of the chain follows.
         case linked
         case stacks(isCurrent: Bool)
+        case sampled
     }
 
     let head: Line
@@ -52,6 +52,8 @@ struct ErrorRecord: Hashable, Sendable {
 
     private static let partLimit = 6
     private static let lineLimit = 32
+    /// Lines without a prefix may also come from other processes, so a logged line takes only a few of them.
+    private static let plainLimit = 4
     /// A traceback counts as cut off after this many lines of other processes.
     private static let skipLimit = 30
 
@@ -67,6 +69,7 @@ struct ErrorRecord: Hashable, Sendable {
         case .exception(isCertain: true): form = .exception
         case .abort: form = .abort
         case .dump: (form, state) = (.dump, .stacks(isCurrent: false))
+        case .sample: (form, state) = (.line, .sampled)
         case _ where line.kind != nil: form = .line
         default: return nil
         }
@@ -81,6 +84,10 @@ struct ErrorRecord: Hashable, Sendable {
         case .frames(let skipped): return takeInFrames(line, skipped: skipped)
         case .message: return takeInMessage(line)
         case .stacks(let isCurrent): return takeInStacks(line, isCurrent: isCurrent)
+        case .sampled:
+            guard line.source.isIndented else { return .ends }
+            if let frame = StackFrame(sampled: line.text) { last.stack.add(outer: frame) }
+            return .takes
         case .linked:
             guard line.source.prefix == nil else { return .ends }
             if line.shape != .link { beginPart() }
@@ -102,9 +109,7 @@ struct ErrorRecord: Hashable, Sendable {
     private mutating func takeInFrames(_ line: Line, skipped: Int) -> Answer {
         let isPlain = line.source.prefix == nil
         switch line.shape {
-        case .frame(let frame):
-            if !frame.isGenerated { last.innermost = frame }
-            if frame.package == "sglang" { last.ofSGLang = frame }
+        case .frame(let frame): last.stack.add(inner: frame)
         case .exception where isPlain:
             append(line)
             state = .message
@@ -137,9 +142,7 @@ struct ErrorRecord: Hashable, Sendable {
     private mutating func takeInStacks(_ line: Line, isCurrent: Bool) -> Answer {
         switch line.shape {
         case .thread(let isCurrent): state = .stacks(isCurrent: isCurrent)
-        case .frame(let frame) where isCurrent && !frame.isGenerated:
-            last.innermost = last.innermost ?? frame
-            if frame.package == "sglang" { last.ofSGLang = last.ofSGLang ?? frame }
+        case .frame(let frame) where isCurrent: last.stack.add(outer: frame)
         case .frame: break
         case .dump: return .skips
         default: return line.source.isIndented ? .takes : .ends
@@ -149,7 +152,11 @@ struct ErrorRecord: Hashable, Sendable {
 
     private func continues(_ line: Line) -> Bool {
         if line.source.isIndented { return true }
-        guard form != .line || head.kind?.role == .wrapper else { return false }
+        guard form != .line || head.kind?.role == .wrapper else {
+            // Only the first line of a message has the prefix of its logger.
+            return head.source.prefix != nil && line.source.prefix == nil && line.kind == nil
+                && last.lines.count < Self.plainLimit
+        }
         guard let prefix = line.source.prefix else { return true }
         let own = last.lines.lazy.compactMap { $0.source.prefix?.process }.first
         return prefix.process != nil && (own == nil || own == prefix.process)

@@ -55,6 +55,9 @@ public struct FailureKind: Hashable, Sendable {
     public internal(set) var isSeenAlive = false
     /// The log texts that identify this kind.
     var patterns: [String] = []
+    /// The texts in frames that identify this feature.
+    var frameMarks: [String] = []
+    var trends: [Trend] = []
     var variants: [Variant] = []
     /// Whether the text counts only in an exception or an abort. Engines also log it as a warning.
     var needsException = false
@@ -67,6 +70,16 @@ public struct FailureKind: Hashable, Sendable {
 
     /// Whether different errors have this kind, so that only their lines tell them apart.
     var isGeneral: Bool { [.unknown, .wrapper, .hint].contains(role) }
+
+    /// How much a line of this kind tells about its reason. A status tells less than an unknown error, and that tells
+    /// less than a known one.
+    public var detail: Int { ["server-error", Self.errorLine.id].firstIndex(of: id) ?? 2 }
+
+    /// Whether the numbers of many lines show this kind, and no text does.
+    public var isTrend: Bool { !trends.isEmpty }
+
+    /// The place in the table.
+    public var place: Int { FaultTable.standard.place(of: id) }
 
     /// The numbers that select a variant.
     var numbers: [LogNumber] {
@@ -122,10 +135,18 @@ public struct FailureKind: Hashable, Sendable {
         let variant = kind.variants.first { variant in
             variant.conditions.allSatisfy { $0.holds(for: text, phase: context.phase) }
         }
-        guard let variant else { return kind }
-        kind.title = variant.title ?? kind.title
-        (kind.meaning, kind.remedy) = (variant.meaning, variant.remedy)
-        (kind.outlook, kind.isGuess) = (variant.outlook, variant.isGuess)
+        if let variant {
+            kind.title = variant.title ?? kind.title
+            (kind.meaning, kind.remedy) = (variant.meaning, variant.remedy)
+            (kind.outlook, kind.isGuess) = (variant.outlook, variant.isGuess)
+        }
+        // A rank that waits for another one stands in code that has no fault.
+        guard [.unknown, .wrapper].contains(kind.role) || id == "request-failed",
+            let feature = context.frames.compactMap(FaultTable.standard.feature)
+                .min(by: { $0.place < $1.place })
+        else { return kind }
+        kind.meaning += ". The frames show \(feature.title): \(feature.meaning)"
+        kind.remedy += ". To avoid that code, \(feature.remedy)"
         return kind
     }
 
@@ -163,6 +184,7 @@ public struct FailureKind: Hashable, Sendable {
     public static let exception = FailureKind.named("exception")
     /// A line that looks like an error and matches no other kind.
     public static let errorLine = FailureKind.named("error-line")
+    static let stackDump = FailureKind.named("stack-dump")
     static let cutOff = FailureKind.named("traceback-cut-off")
 
     /// What an agent knows about its host and its shard. A finding of such a kind is no error.

@@ -16,6 +16,7 @@ public struct FaultTable: Sendable {
     private let places: [String: Int]
     private let codes: [String: Int]
     private let patterns: PatternSet<Int>
+    private let features: PatternSet<Int>
     private let unknownCode: Int?
 
     public init(_ text: String) {
@@ -39,6 +40,8 @@ public struct FaultTable: Sendable {
             kinds.enumerated().flatMap { place, kind in
                 (kind.patterns + kind.codes.filter(ErrorCode.hasLetters)).map { ($0, place) }
             })
+        features = PatternSet(
+            kinds.enumerated().flatMap { place, kind in kind.frameMarks.map { ($0, place) } })
         unknownCode = places["unknown-code"]
     }
 
@@ -52,6 +55,11 @@ public struct FaultTable: Sendable {
         return place.map { kinds[$0] }
     }
 
+    /// The feature to which the code of a frame belongs.
+    func feature(of frame: String) -> FailureKind? {
+        features.first(in: Array(frame.utf8)).map { kinds[$0.value] }
+    }
+
     /// The place of a kind in the table. If one rank reports several causes at the same time, the first one counts.
     func place(of id: String) -> Int { places[id] ?? kinds.count }
 }
@@ -62,6 +70,7 @@ extension FailureKind {
     private static let fields = [
         "title", "role", "survives", "alive", "raised", "waits", "announces", "like", "meaning",
         "remedy", "guess", "outlook", "host", "codes", "finds", "samples", "source", "variants",
+        "frames", "trends",
     ]
 
     fileprivate init?(_ id: String, _ reader: YAMLReader, after earlier: [FailureKind]) {
@@ -82,6 +91,13 @@ extension FailureKind {
         outlook = fields["outlook"]?.outlook ?? .mayHeal
         codes = (fields["codes"]?.string() ?? "").split(separator: " ").map(String.init)
         patterns = fields["finds"]?.lines ?? []
+        frameMarks = fields["frames"]?.lines ?? []
+        let states = fields["trends"]?.lines ?? []
+        trends = states.compactMap(Trend.init)
+        if trends.count < states.count {
+            reader.report(
+                "expected \"NAME < BOUND\", \"NAME > BOUND\" or \"NAME never falls\" in trends")
+        }
         samples = fields["samples"]?.lines ?? []
         isSurvivable = flag("survives") || isGeneral
         (isSeenAlive, needsException) = (flag("alive"), flag("raised"))

@@ -14,6 +14,8 @@ enum LineShape: Hashable, Sendable {
     /// `Fatal Python error:`. The stacks of all threads follow, the innermost frame first.
     case dump
     case thread(isCurrent: Bool)
+    /// py-spy lists the frames of a main thread below this line, the innermost first.
+    case sample
     /// The line begins another entry of the log, although it has no known prefix.
     case entry
     case text
@@ -25,6 +27,7 @@ enum LineShape: Hashable, Sendable {
         ("+----------------", .link), ("Fatal Python error: ", .dump),
         ("terminate called ", .abort), ("error while loading shared libraries", .abort),
         ("symbol lookup error", .abort), ("' not found (required by ", .abort),
+        ("Thread … ): \"MainThread\"", .sample),
         ("Current thread 0x", .thread(isCurrent: true)), ("Thread 0x", .thread(isCurrent: false)),
         ("it/s]", .entry), ("s/it]", .entry), ("Warning: ", .entry),
     ])
@@ -63,41 +66,4 @@ enum LineShape: Hashable, Sendable {
         let levels: [StaticString] = ["INFO", "WARN", "DEBUG", "ERROR", "[W", "[I"]
         return levels.contains { cursor.take($0) } || LocalTime(&cursor) != nil
     }
-}
-
-/// One frame of a Python stack.
-struct StackFrame: Hashable, Sendable {
-    /// Nil if the path does not show it.
-    let package: String?
-    /// For example `triton/runtime/jit.py:370 in run (package triton)`.
-    let text: String
-
-    /// Whether the frame has no file, as in Python's own code for imports.
-    var isGenerated: Bool { text.hasPrefix("<") }
-
-    /// Reads `File "x.py", line 7, in f`. The fault handler writes no second comma.
-    init?(_ line: [UInt8]) {
-        var cursor = Cursor(line)
-        cursor.skipSpaces()
-        guard cursor.take("File \"") else { return nil }
-        let path = String(decoding: cursor.text { $0 == UInt8(ascii: "\"") }, as: UTF8.self)
-        guard cursor.take("\", line "), let number = cursor.number() else { return nil }
-        let function =
-            cursor.seek("in ") ? " in " + String(decoding: cursor.rest, as: UTF8.self) : ""
-        let folders = path.split(separator: "/")
-        let start =
-            folders.lastIndex { $0.hasSuffix("-packages") }.map { $0 + 1 }
-            ?? folders.dropLast().lastIndex { Self.checkouts.contains($0) }
-        let inner = start.map { folders[$0...] } ?? []
-        package = inner.first.map(String.init)
-        text =
-            (inner.isEmpty ? path : inner.joined(separator: "/")) + ":\(number)\(function)"
-            + (package.map { " (package \($0))" } ?? "")
-    }
-
-    /// Packages that often run from a folder outside of site-packages.
-    private static let checkouts: Set<Substring> = [
-        "sglang", "sglang_router", "sgl_kernel_npu", "transformers_modules", "torch", "torch_npu",
-        "vllm", "vllm_ascend",
-    ]
 }

@@ -7,9 +7,10 @@ public struct LogContext: Codable, Hashable, Sendable {
     /// Nil if the log shows no phase yet.
     public internal(set) var phase: LoadingProgress.Phase?
     /// The other lines of the same message.
-    public let message: [String]
-    /// The innermost frame with its package. If it is outside of SGLang, the innermost frame of SGLang follows.
-    public let frames: [String]
+    public internal(set) var message: [String]
+    /// The innermost frame with its package. If it is outside of SGLang, the innermost frame of SGLang follows. Then come
+    /// the callers that tell what the engine was doing.
+    public internal(set) var frames: [String]
     /// The earlier exception of the chain that led to the last one.
     public let origin: String?
     /// Other errors of the same rank at about the same time.
@@ -33,6 +34,17 @@ public struct LogContext: Codable, Hashable, Sendable {
         self.origin = origin?.shortened(to: LogFinding.lineLimit)
         self.nearby = Self.limited(nearby)
         self.host = Self.limited(host)
+    }
+
+    /// Adds what a repetition of an error says beyond its `first` line: lines with other words, and frames.
+    mutating func add(_ repetition: LogFinding, to first: String) {
+        if frames.isEmpty { frames = repetition.context.frames }
+        for line in [repetition.line] + repetition.context.message
+        where message.count < Self.lineLimit / 2 {
+            let wording = line.wording
+            guard !([first] + message).contains(where: { $0.wording == wording }) else { continue }
+            message = Self.limited(message + [line])
+        }
     }
 
     /// The texts that belong to the failure for certain.

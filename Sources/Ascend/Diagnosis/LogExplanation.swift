@@ -12,6 +12,8 @@ public struct LogExplanation: Sendable {
     public private(set) var consequences = 0
     /// If there is no finding: the lines that mention an error all the same.
     public private(set) var mentions: [String] = []
+    /// If nothing explains a failure: how each log ends.
+    public private(set) var endings: [(name: String, ending: LogEnding)] = []
 
     /// - Parameter logs: the name and the content of each log.
     public init(_ logs: [(name: String, text: [UInt8])]) {
@@ -31,7 +33,9 @@ public struct LogExplanation: Sendable {
             let (rank, reading) = (NodeRank(index), Self.read(log.text))
             consequences += reading.recogniser.consequences
             facts.append(seen(LogFinding(.phase, phase: reading.loading.progress?.phase), on: rank))
-            let own = reading.recogniser.findings.map { seen($0, on: rank) }
+            let own = reading.recogniser.findings.filter { !reading.hasSurvived($0) }.map {
+                seen($0, on: rank)
+            }
             found += own
             // A log without an error may just stop, while its process waits.
             if own.contains(where: { $0.role != .hint }) {
@@ -48,6 +52,7 @@ public struct LogExplanation: Sendable {
         let told = [first?.line] + (first?.context.nearby ?? [])
         others = found.filter { $0.role != .consequence && !told.contains($0.finding.line) }
         if found.isEmpty { mentions = logs.flatMap { Self.mentions(in: $0.text) } }
+        if first == nil { endings = logs.map { ($0.name, LogEnding($0.text)) } }
     }
 
     /// Takes away what Docker or the journal has added to the lines, if the first lines show that.
@@ -66,22 +71,44 @@ public struct LogExplanation: Sendable {
         return lines.flatMap { (inner($0) ?? Array($0)) + [0x0a] }
     }
 
-    private static func weight(_ hint: RankFinding) -> (Int, Int) {
-        (hint.finding.kind == FailureKind.errorLine.id ? 0 : 1, hint.finding.position)
+    /// One line can show several trends. The table has the most telling one first.
+    private static func weight(_ hint: RankFinding) -> (Int, Int, Int, Int) {
+        let kind = FailureKind.named(hint.finding.kind)
+        return (kind.detail, kind.isSeenAlive ? 1 : 0, hint.finding.position, -kind.place)
     }
 
     private static func mentions(in text: [UInt8]) -> [String] {
         let words = PatternSet(["error", "fail", "fatal", "exception"].map { ($0, true) })
         return text.split { $0 == 0x0a || $0 == 0x0d }.filter { line in
             words.first(in: line.map { $0.isUppercase ? $0 + 32 : $0 }) != nil
+                && FaultTable.standard.kind(of: LogLine(Array(line)).text)?.role != .noise
         }.map { LogLine(Array($0)).readable.shortened(to: 300) }
     }
+
+    private static let work = PatternSet(
+        ["fired up and ready", "Prefill batch", "Decode batch", "\"POST … \" 200 OK"].map {
+            ($0, true)
+        })
 
     private struct Reading {
         var recogniser = Recogniser()
         var loading = LoadingReader()
         /// The time at which the log ends.
         var end: Int64 = 0
+        /// The numbers of the first and the last line that show the engine at work.
+        var works: ClosedRange<Int>?
+
+        /// Whether the engine went on to work after an error that engines can survive. While it serves, only an unknown
+        /// line that does not repeat counts as survived.
+        func hasSurvived(_ finding: LogFinding) -> Bool {
+            guard let works, finding.position < works.upperBound else { return false }
+            let kind = FailureKind.named(finding.kind)
+            guard finding.position < works.lowerBound else {
+                return kind.detail < 2 && finding.count < 3
+            }
+            return [.hint, .consequence].contains(kind.role)
+                || kind.role == .cause && kind.isSurvivable && !kind.isSeenAlive
+        }
     }
 
     /// Reads a log twice. The first pass finds the last time stamp, which is the upper limit for lines without one. If
@@ -102,6 +129,9 @@ public struct LogExplanation: Sendable {
         var reading = Reading()
         func read(_ line: LogLine) {
             reading.end += 1
+            if work.first(in: line.text) != nil {
+                reading.works = (reading.works?.lowerBound ?? Int(reading.end))...Int(reading.end)
+            }
             reading.loading.read(line, within: time(reading.end), zone: 0)
             reading.recogniser.read(
                 line, within: time(reading.end), zone: 0, phase: reading.loading.progress?.phase)

@@ -15,7 +15,7 @@ public struct LogFinding: Codable, Hashable, Sendable {
     public let die: Int?
     /// The rank that the line blames, if any.
     public let accused: Accused?
-    public let context: LogContext
+    public internal(set) var context: LogContext
     /// The number of the line in its log. It orders findings with the same time. 0 if no log contains the finding.
     public let position: Int
     /// How often the process has logged this error so far.

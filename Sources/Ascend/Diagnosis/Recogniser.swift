@@ -25,12 +25,15 @@ public struct Recogniser: Hashable, Sendable {
     private(set) var lastStamp: TimeSpan?
     /// The number of lines that only follow from a failure.
     private(set) var consequences = 0
+    /// The number of the line in which the engine was told to stop. Nil again when another launch begins in this log.
+    private var stoppedAt: Int?
     /// The last line with a prefix. Indented lines below it belong to it.
     private var last: Head?
     /// The last prefix of torch_npu. It names the process and its device. CANN's lines below it name only the process.
     private var named: LogPrefix?
     /// Settings from the start of the log, such as `mem_fraction_static=0.9`. They select the out-of-memory remedy.
     private var numbers: [LogNumber: String] = [:]
+    private var trends = TrendReader()
 
     private struct Head: Hashable, Sendable {
         let prefix: LogPrefix?
@@ -64,6 +67,7 @@ public struct Recogniser: Hashable, Sendable {
         let source = index.map { open[$0].hasMargin } == true ? whole.withoutMargin : whole
         guard source.text.contains(where: { $0 > 0x20 }) else { return }
         let line = parsed(source, within: seen, zone: zone)
+        followTrends(line, phase: phase)
         let answer = index.map { open[$0].take(line) } ?? .ends
         var previous: ErrorRecord?
         if let index {
@@ -83,6 +87,21 @@ public struct Recogniser: Hashable, Sendable {
         if answer == .skips { store(record) } else { open.append(record) }
     }
 
+    /// A trend is a finding only while it lasts.
+    private mutating func followTrends(_ line: ErrorRecord.Line, phase: LoadingProgress.Phase?) {
+        let (lasting, ended) = trends.read(line.source, at: line.time.latest)
+        guard !lasting.isEmpty || !ended.isEmpty else { return }
+        let rank = worldRank(line.prefix)
+        stored.removeAll { ended.contains($0.kind) && $0.worldRank == rank }
+        for kind in lasting {
+            store(
+                LogFinding(
+                    kind: kind, line: line.text, time: line.time, worldRank: rank,
+                    die: rank.flatMap { shape?.die(of: $0) }, context: LogContext(phase: phase),
+                    position: position))
+        }
+    }
+
     private mutating func parsed(_ line: LogLine, within seen: TimeSpan, zone: Int)
         -> ErrorRecord.Line
     {
@@ -96,6 +115,8 @@ public struct Recogniser: Hashable, Sendable {
         let kind =
             FaultTable.standard.kind(of: line.text) ?? (line.hasErrorLevel ? .errorLine : nil)
         if kind?.role == .consequence { consequences += 1 }
+        if kind?.id == "stop-signal" { stoppedAt = stoppedAt ?? position }
+        if kind?.id == "echo" { stoppedAt = nil }
         let above = line.isIndented ? last : nil
         return ErrorRecord.Line(
             source: line, shape: LineShape(line), kind: kind,
@@ -152,6 +173,8 @@ public struct Recogniser: Hashable, Sendable {
     /// Keeps the finding of a record. `next` is the line that has ended the record.
     private mutating func store(_ record: ErrorRecord, before next: ErrorRecord.Line? = nil) {
         guard let found = record.conclusion else { return }
+        let isOfShutdown = stoppedAt.map { record.position > $0 } == true
+        if isOfShutdown, found.kind.role == .consequence || found.kind == .errorLine { return }
         let lines = [record.head] + record.lines
         let prefixes = lines.compactMap(\.prefix)
         let worldRank =
@@ -189,6 +212,7 @@ public struct Recogniser: Hashable, Sendable {
             if new.time.earliest.subtractingClamped(old.time.earliest) < Self.repeatTime,
                 old.accused != nil || new.accused == nil
             {
+                stored[index].context.add(new, to: old.line)
                 return stored[index].count += 1
             }
             new.count = old.count + 1

@@ -29,6 +29,12 @@
 #   remedy    what to do, without a full stop
 #   codes     error codes: EI0006, or a number as in `error code is 507015` and `ret=507015`
 #   finds     texts that identify the fault, one per line; … stands for any text within the line
+#   trends    states of the numbers in SGLang's lines about batches, one per line. A state counts when it has lasted for
+#             three lines and a minute, and only until it ends. It joins conditions with &:
+#               #queue-req > 15   token usage < 0.3   #transfer-req > #running-req
+#               #queue-req never falls                from one line of a process to its next
+#               graph < 0.5 peak                      of the highest value so far. True is 1, and False is 0
+#   frames    texts in the frames of a feature, one per line. Such an entry adds its meaning and remedy to an unknown error
 #   samples   lines as logs have them, one per line
 #   source    who documents or has seen it. "documented" and "confirmed" remedies are certain, "advised" ones are not
 #   variants  other meanings of the same text. The first one whose `when` holds replaces title, meaning, remedy, guess
@@ -58,10 +64,12 @@ echo:
 optional-import:
   title: SGLang skips a module that it cannot import
   role: noise
+  announces: true
   meaning: SGLang tries to import the code of all models at its start, and continues without those that fail
   remedy: nothing, unless the line names the model that you serve
   finds: |
     Ignore import error when loading
+    Ignore … reports ImportError with:
   samples: |
     [2026-05-06 07:08:09] Ignore import error when loading sglang.srt.models.x: libcuda.so.1: cannot open shared object file
   source: SGLang
@@ -76,9 +84,63 @@ client-gone:
     Aborted by decode-side abort notification
     Aborted by a requested abort
     Request is disconnected from the client side
+    requests.ClientDisconnect
   samples: |
     [2026-05-06 07:08:09 TP0] KVTransferError(bootstrap_room=7): Aborted by AbortReq.
   source: SGLang
+
+probe:
+  title: a probe came too early, or a client asked for something that it cannot have
+  role: noise
+  meaning: a server answers 503 to probes until it is ready, and a status from 400 to a request that it refuses
+  remedy: nothing. If a client complains, check its key, its path and its request
+  finds: |
+    uri=/readiness … status_code=503
+    uri=/health … status_code=503
+    request failed with client error
+    returned error status … status=400
+    returned error status … status=401
+    returned error status … status=403
+    returned error status … status=404
+    returned error status … status=413
+    returned error status … status=422
+    " 404 Not Found
+    will_retry=true
+  samples: |
+    2026-05-06 07:08:09 ERROR http_request{method=GET uri=/readiness status_code=503}: request failed with server error
+    2026-05-06 07:08:09  WARN http_request{method=POST uri=/generate status_code=401}: request failed with client error
+    2026-05-06 07:08:09 ERROR Decode server returned error status decode_url=http://192.0.2.5:8001 status=400 Bad Request
+  source: SGLang's router
+
+stop-signal:
+  title: the engine was told to stop
+  role: noise
+  meaning: its agent, a person or a program has sent SIGTERM. The errors of the shutdown that follows are no failure
+  remedy: nothing, if you or the agent stopped it. Otherwise read the system's journal for that time (journalctl)
+  finds: |
+    SIGTERM received
+    Received SIGTERM
+  samples: |
+    [2026-05-06 07:08:09] Signal SIGTERM received while health check failed.
+  source: SGLang
+
+optional-step:
+  title: SGLang continues without an optional step
+  role: noise
+  announces: true
+  meaning: the step is not needed to serve, or it only watches for failures
+  remedy: nothing
+  finds: |
+    Starting failed-session probe loop
+    Setup Custom allreduce failed
+    post-warmup freeze_gc failed
+    OpenAIServingResponses init failed
+    Failed to load … auto-detection
+    Failed to load tokenizer for model
+    All pyspy dump attempts failed
+  samples: |
+    [2026-05-06 07:08:09 TP0] Starting failed-session probe loop (interval=30.0s)
+  source: SGLang 1.0.1 and its router
 
 stock-advice:
   title: advice that is printed with every error of its kind
@@ -808,6 +870,7 @@ retractions:
   finds: |
     KV cache pool is full
     Decode out of memory happened
+    retract_decode: aborted
   samples: |
     [2026-05-06 07:08:09 TP0] KV cache pool is full. Retract requests. #retracted_reqs: 2
   source: SGLang
@@ -1551,6 +1614,73 @@ transfer-slots:
     [2026-05-06 07:08:09 TP0] ERROR invalid id: 64 valid range: [0, 64)
   source: memfabric-hybrid 1.3.0 without an NPU (confirmed)
 
+session-barred:
+  title: the prefill rank has barred a decode rank after a failed transfer
+  role: witness
+  survives: true
+  alive: true
+  meaning: >-
+    after one failed transfer, a prefill rank refuses all requests for that session, even if the decode rank is healthy.
+    The health checks of both groups succeed
+  remedy: >-
+    see whether the decode rank at that address runs (`glm-agent status`). If it does and the line repeats, restart the
+    prefill group (`glm-agent restart GROUP`). The first failed transfer in the log shows how it began
+  finds: |
+    session … is not alive
+  samples: |
+    [2026-05-06 07:08:09 TP0] KVTransferError(bootstrap_room=7): remote mooncake session 192.0.2.7:9000 is not alive
+  source: sg#13054, sg#25287 (confirmed)
+
+groups-differ:
+  title: the prefill and the decode group do not fit together
+  role: cause
+  survives: true
+  alive: true
+  meaning: their versions, their transfer backends or the layouts of their KV caches differ. The line says which
+  remedy: start both groups with the same SGLang, weights, page size, type of KV cache and speculative decoding
+  finds: |
+    No common PD wire version
+    Transfer backend mismatch
+    Rejecting transfers to decode session
+    metadata buffers but this prefill has
+  samples: |
+    [2026-05-06 07:08:09 TP0] Transfer backend mismatch: the prefill server uses another one
+  source: SGLang 1.0.1
+
+prefill-lost:
+  title: the decode group has lost its connection to a prefill group
+  role: witness
+  survives: true
+  alive: true
+  meaning: the bootstrap server in the line has missed its heartbeats. That prefill group has ended, hangs or is overloaded
+  remedy: >-
+    read the log of that prefill group. If it was only busy, raise SGLANG_DISAGGREGATION_HEARTBEAT_MAX_FAILURE on the
+    decode group
+  finds: |
+    Lost connection with prefill instance
+    Losing connection with prefill instance
+  samples: |
+    [2026-05-06 07:08:09 TP0] KVTransferError(bootstrap_room=7): Lost connection with prefill instance
+  source: SGLang
+
+decode-late:
+  title: a request waited in vain for its decode group
+  role: witness
+  survives: true
+  alive: true
+  meaning: >-
+    the handshake between prefill and decode did not end in time. Either decode had no room for the request, or only one
+    of the two groups got it, or decode does not reach the bootstrap port
+  remedy: >-
+    see whether the decode group is full (`glm-agent why --slow`). If it is not, read the logs of the router and of
+    decode, and check the bootstrap port (`glm-agent doctor`)
+  finds: |
+    KVPoll.Bootstrapping
+    timed out when bootstrapping
+  samples: |
+    [2026-05-06 07:08:09 TP0] KVTransferError(bootstrap_room=7): Request 7 timed out after 300.0s in KVPoll.Bootstrapping
+  source: SGLang
+
 cache-transfer:
   title: the transfer of the KV cache of a request failed
   role: witness
@@ -1586,6 +1716,70 @@ cache-transfer-corrupted:
     RuntimeError: Context corruption detected
   source: FAQ (advised)
 
+cache-leak:
+  title: the count of the pages of the KV cache is wrong
+  role: cause
+  survives: true
+  alive: true
+  meaning: >-
+    SGLang checks its pools while it is idle, and pages or request slots are missing or counted twice. This is a bug in
+    SGLang. The memory of the die and of the host is not the problem
+  remedy: >-
+    update SGLang. Until then, try without speculative decoding or the hierarchical cache, and see whether requests were
+    aborted or retracted just before
+  finds: |
+    memory leak detected
+  samples: |
+    ValueError: pool memory leak detected! total=8, available=7
+  source: sg#11970, sg#7130, sg#6258
+
+not-a-number:
+  title: the model computes values that are not numbers (NaN)
+  role: cause
+  survives: true
+  alive: true
+  guess: true
+  meaning: the weights are damaged or do not fit --quantization, a kernel has a fault, or a die is faulty. Answers are wrong
+  remedy: >-
+    check the weights and the dies (`glm-agent doctor`). If they are sound, try without graphs or speculative decoding
+  finds: |
+    NaN in the logits
+    NaN detected
+    probability tensor contains either
+  samples: |
+    [2026-05-06 07:08:09 TP0] NaN detected in the logits
+  source: SGLang, PyTorch
+
+router-no-worker:
+  title: the router has no worker for requests
+  role: hint
+  meaning: >-
+    the workers of a role are missing or fail their health checks, or the router has opened their circuit breakers after
+    failed requests. Requests with status 400 can open them too
+  remedy: >-
+    see whether the groups serve (`glm-agent status`). If they do, read the lines before it, and restart the router if its
+    circuits stay open
+  finds: |
+    all circuits open or unhealthy
+    workers available. Please check
+    Circuit breaker state transition: … -> open
+  samples: |
+    2026-05-06 07:08:09 ERROR no pair: No available decode workers (all circuits open or unhealthy)
+  source: sg#31206, sg#25811
+
+router-worker-fails:
+  title: a worker does not answer the router
+  role: hint
+  meaning: the engine at the address in the line has ended, still loads, hangs, or is too busy to answer in time
+  remedy: read the log of that engine (`glm-agent status`, `glm-agent logs`)
+  finds: |
+    HTTP health check failed for
+    Failed job: type=AddWorker … ealth check
+    error sending request for url (http://
+  samples: |
+    2026-05-06 07:08:09  WARN smg::core::worker: HTTP health check failed for http://192.0.2.7:8000/health
+  source: SGLang's router
+
 out-of-step:
   title: a rank received another message than it expected
   role: cause
@@ -1599,6 +1793,125 @@ out-of-step:
   samples: |
     [enforce fail at pair.cc:456] op.preamble.length <= op.nbytes. 12 vs 8
   source: FAQ (advised)
+
+http-worker-died:
+  title: a tokenizer worker of the HTTP server died and is replaced
+  role: hint
+  alive: true
+  guess: true
+  host: [host-kills]
+  meaning: >-
+    uvicorn kills a worker that does not answer its ping in time, for example because it starts slowly or the CPUs are
+    busy. Or the worker has crashed, or the kernel has killed it
+  remedy: >-
+    if it repeats, raise SGLANG_UVICORN_WORKER_HEALTHCHECK_TIMEOUT, or lower --tokenizer-worker-num. If that does not help,
+    read dmesg on that node
+  finds: |
+    Child process [ … ] died
+  samples: |
+    [2026-05-06 07:08:09] INFO:     Child process [77] died
+  source: sg#25040, sg#10121 (confirmed)
+
+queue-full:
+  title: the queue of requests is full, so new requests are refused
+  role: hint
+  meaning: more requests wait than --max-queued-requests allows
+  remedy: see what limits the engine (`glm-agent why --slow`), or raise --max-queued-requests
+  finds: |
+    The request queue is full
+  samples: |
+    [2026-05-06 07:08:09 TP0] The request queue is full.
+  source: SGLang
+
+transfers-stuck:
+  title: transfers of the KV cache pile up and do not end
+  role: hint
+  alive: true
+  guess: true
+  meaning: >-
+    the number of requests that wait for a transfer never falls, and each of them keeps its slot. Either transfers are
+    stuck, or the other group is much too slow
+  remedy: >-
+    see whether the other group is overloaded (`glm-agent why --slow`). If it is not, restart this group to free the slots,
+    check the link (`glm-agent doctor`), and update SGLang
+  trends: |
+    #transfer-req > 4 & #transfer-req > #running-req & #transfer-req never falls
+    #inflight-req > 15 & #inflight-req never falls
+  source: sg#31800 (advised)
+
+handshakes-stuck:
+  title: requests pile up in prefill while they wait for their decode group
+  role: hint
+  like: decode-late
+  trends: |
+    #bootstrap-req > 15 & #bootstrap-req never falls
+    #new-seq > 0 & #prealloc-req > 15 & #prealloc-req never falls
+  source: SGLang (inferred)
+
+admission-stuck:
+  title: requests wait in the queue, although few run and the KV cache has room
+  role: hint
+  guess: true
+  meaning: either --max-running-requests is very small for each DP rank, or ended requests have kept their slots
+  remedy: compare --max-running-requests with the number of DP ranks. If it is large enough, restart the group
+  trends: |
+    gen throughput > 0 & #running-req < 4 & token usage < 0.3 & #queue-req > 15 & #queue-req never falls
+    gen throughput > 0 & #running-req < 4 & token usage < 0.3 & #prealloc-req > 15 & #prealloc-req never falls
+  source: sg#24140 (inferred)
+
+cache-stays-full:
+  title: the KV cache stays full while requests wait
+  role: hint
+  guess: true
+  meaning: >-
+    the running requests need the whole cache. If only a few short ones run, ended requests have kept their pages (a leak)
+  remedy: see what limits the engine (`glm-agent why --slow`). If the cache stays full without load, restart the group
+  trends: |
+    token usage > 0.9 & #queue-req > 0 & #queue-req never falls & #running-req < 0.5 peak
+    token usage > 0.9 & #prealloc-req > 0 & #prealloc-req never falls & #running-req < 0.5 peak
+    #retracted-req > 0 & #retracted-req never falls
+  source: SGLang (inferred)
+
+drafts-refused:
+  title: speculative decoding accepts almost no draft tokens
+  role: hint
+  guess: true
+  meaning: >-
+    the accept length stays near 1, so decode is slow. The weights of the draft model are missing or do not fit their
+    quantisation, or the model itself computes wrong values
+  remedy: read some answers. If they are right, check the weights and the quantisation of the draft model
+  trends: |
+    accept len < 1.15 & #running-req > 0
+  source: SGLang (inferred)
+
+drafts-all-accepted:
+  title: speculative decoding accepts every draft token
+  role: hint
+  guess: true
+  meaning: the model probably repeats one token, so its answers are wrong. A benchmark that ignores the end of text does so too
+  remedy: read some answers. If they are wrong, restart the group, and check the weights and the dies (`glm-agent doctor`)
+  trends: |
+    accept rate > 0.99 & #running-req > 3
+  source: SGLang (inferred)
+
+graphs-unused:
+  title: decode no longer uses its graphs, so it is slow
+  role: hint
+  meaning: the batch of this rank or of another one is larger than the largest one that was captured
+  remedy: capture larger batches (--cuda-graph-bs), or lower --max-running-requests
+  trends: |
+    gen throughput > 0 & graph < 0.5 peak
+  source: SGLang
+
+throughput-fell:
+  title: the throughput of decode has fallen to a fraction, with as many requests as before
+  role: hint
+  guess: true
+  meaning: a die, a link or the CPUs of a rank have become slow, or the requests are much longer
+  remedy: compare the ranks (`glm-agent why --slow`), and check the dies and links (`glm-agent doctor`)
+  trends: |
+    #running-req > 7 & #running-req > 0.7 peak & gen throughput < 0.25 peak
+  source: SGLang (inferred)
 
 no-progress:
   title: the scheduler does not answer the health check
@@ -1970,6 +2283,17 @@ operator-failed:
     RuntimeError: call aclnnMatmul failed, error code is 561000
   source: CANN (documented); va#16835, va#5947, va#10944
 
+stack-dump:
+  title: py-spy shows where a process was
+  role: hint
+  meaning: SGLang logs the stacks of its schedulers when its watchdog fires or one of them fails
+  remedy: see in the frames what the process did, and look for the error beside it
+  finds: |
+    Thread … ): "MainThread"
+  samples: |
+    Thread 77 (idle): "MainThread"
+  source: py-spy
+
 request-failed:
   title: the HTTP server answers requests with an exception
   role: hint
@@ -1997,6 +2321,62 @@ ignored-exception:
     Exception ignored in: <function Pool.__del__ at 0xffff00>
   source: Python
 
+# These two stand here so that every known fault in such a line still counts.
+bad-request:
+  title: SGLang refuses a request, or cannot parse what the model wrote for it
+  role: noise
+  announces: true
+  meaning: the fault is in one request or one answer, and its client is told
+  remedy: nothing. If a client complains, check its request
+  finds: |
+    [http_server] Error: 
+    Hit invalid … key_string=
+    Grammar accept_token failed
+    Tool call parsing error
+    Reasoning parsing error
+    Error in detect_and_parse
+    Error in parse_streaming_increment
+    Failed to parse … treating as string
+  samples: |
+    [2026-05-06 07:08:09] [http_server] Error: the input is too long
+  source: SGLang 1.0.1
+
+remark:
+  title: the router or MemFabric logs a remark
+  role: noise
+  meaning: >-
+    the line is only a warning, or it is about a worker that the router has already, or about a rank that has been
+    replaced
+  remedy: nothing
+  finds: |
+    WARN smg::
+    INFO smg::
+    WARN sgl_model_gateway::
+    INFO sgl_model_gateway::
+    WARN http_request{
+    INFO http_request{
+    WARN [ … ][
+    INFO [ … ][
+    Workflow failed … failed_step=create_worker
+    ReConnectAfterBroken]
+  samples: |
+    2026-05-06 07:08:09  WARN smg::core::job_queue: Failed job: the worker already exists
+    2026-05-06 07:08:09.101202 ERROR [7-9][SMEM store.cpp:1 ReConnectAfterBroken] Reconnect to server failed
+  source: sglang-router 0.3.2, memfabric-hybrid 1.3.0
+
+server-error:
+  title: requests end with a server error
+  role: hint
+  meaning: the line has only the status of the answer. The reason is in the lines before it, or in the log of another group
+  remedy: read the lines before it (`glm-agent logs`), and see whether all groups serve (`glm-agent status`)
+  finds: |
+    " 500 Internal Server Error
+    "POST … " 503 Service Unavailable
+    request failed with server error
+  samples: |
+    [2026-05-06 07:08:09] INFO:     192.0.2.5:50312 - "GET /x HTTP/1.1" 500 Internal Server Error
+  source: uvicorn, SGLang's router
+
 error-line:
   title: the log reports an error
   role: hint
@@ -2020,7 +2400,6 @@ error-line:
     Permission denied
   samples: |
     2026-05-06 07:08:09 ERROR router: no worker is available
-    [2026-05-06 07:08:09] INFO:     192.0.2.5:50312 - "GET /x HTTP/1.1" 500 Internal Server Error
   source: glm-agent
 
 # ---------------------------------------------------------------- not identified by a text of this table
@@ -2222,6 +2601,208 @@ node-lost:
     check whether the host runs and can be reached (its console, `ping`). If its agent does not run, start it. If there is a
     spare, the spare takes the rank
   source: glm-agent
+
+# ---------------------------------------------------------------- features that frames name
+# If the frames show several features, the first one counts.
+
+in-retraction:
+  title: the retraction of requests
+  role: noise
+  meaning: SGLang takes running requests back when the KV cache is full, and resumes them later
+  remedy: lower --max-running-requests, so that the cache does not become full
+  frames: |
+    retract
+    in offload_kv_cache
+    in load_kv_cache
+  source: sg#29146, sg#25828 (confirmed)
+
+in-host-cache:
+  title: the hierarchical cache
+  role: noise
+  meaning: it keeps the KV cache in the memory of the host or in a store
+  remedy: start without --enable-hierarchical-cache and --disaggregation-decode-enable-offload-kvcache
+  frames: |
+    hicache
+    hiradix
+    cache_controller
+    pool_host
+    mem_cache/storage/
+    kvcache_offload
+  source: SGLang 1.0.1
+
+in-grammar:
+  title: structured output
+  role: noise
+  meaning: a request with a JSON schema, a regex or a forced tool call uses a grammar
+  remedy: try another --grammar-backend, or keep such requests away
+  frames: |
+    constrained/
+    grammar
+    vocab_mask
+  source: SGLang 1.0.1
+
+in-logprobs:
+  title: the computation of logprobs
+  role: noise
+  meaning: only requests that ask for logprobs use it
+  remedy: keep requests for logprobs away
+  frames: |
+    logprob
+  source: SGLang 1.0.1
+
+in-penalties:
+  title: the sampling penalties
+  role: noise
+  meaning: only requests with a penalty or a least number of tokens use them
+  remedy: keep requests with these sampling parameters away
+  frames: |
+    penaltylib/
+    penalt
+  source: SGLang 1.0.1
+
+in-sampling:
+  title: the sampling of tokens
+  role: noise
+  meaning: its input depends on the sampling parameters of a request, and on logits without NaN
+  remedy: find the request of that time, and check its temperature, top_k and top_p
+  frames: |
+    layers/sampler.py
+    srt/sampling/
+  source: SGLang 1.0.1
+
+in-parser:
+  title: the parser of tool calls or of reasoning
+  role: noise
+  meaning: it reads what the model has written
+  remedy: check that --tool-call-parser and --reasoning-parser fit the model
+  frames: |
+    function_call/
+    reasoning_parser
+  source: SGLang 1.0.1
+
+in-template:
+  title: the chat template
+  role: noise
+  meaning: it turns the messages of a request into a prompt
+  remedy: check the messages of the request, or give another --chat-template
+  frames: |
+    chat_template
+    jinja
+  source: SGLang 1.0.1
+
+in-abort:
+  title: the abort of a request
+  role: noise
+  meaning: SGLang aborts a request when its client disconnects or its time is over
+  remedy: give clients longer timeouts
+  frames: |
+    in abort_
+    _abort
+  source: SGLang 1.0.1
+
+in-expert-balance:
+  title: the balancing of experts (EPLB)
+  role: noise
+  meaning: it moves experts between ranks while the engine serves
+  remedy: start without --enable-eplb and --expert-distribution-recorder-mode
+  frames: |
+    eplb_manager
+    eplb_algorithms
+    expert_location_updater
+    in rebalance
+    in dump_record
+  source: SGLang 1.0.1
+
+in-lora:
+  title: LoRA adapters
+  role: noise
+  meaning: only engines with adapters use this code
+  remedy: start without --enable-lora and --lora-paths
+  frames: |
+    srt/lora/
+  source: SGLang 1.0.1
+
+in-weight-update:
+  title: an update of the weights
+  role: noise
+  meaning: a client has asked the running engine to load other weights
+  remedy: restart the group with the new weights instead
+  frames: |
+    in update_weights
+  source: SGLang 1.0.1
+
+in-profiler:
+  title: the profiler
+  role: noise
+  meaning: a client has called /start_profile or /stop_profile
+  remedy: do not profile this engine
+  frames: |
+    profiler_m
+    in start_profile
+    in stop_profile
+  source: SGLang 1.0.1
+
+in-flush:
+  title: a flush of the cache
+  role: noise
+  meaning: a client has called /flush_cache
+  remedy: flush the cache only while the engine is idle
+  frames: |
+    in flush_cache
+  source: SGLang 1.0.1
+
+in-speculation:
+  title: speculative decoding
+  role: noise
+  meaning: a draft model proposes tokens, and the model verifies them
+  remedy: start without --speculative-algorithm
+  frames: |
+    in draft
+    in _draft
+    _nextn.py
+    eagle_draft
+    eagle_info
+    eagle_utils
+    spec_utils
+  source: SGLang 1.0.1
+
+in-prefix-cache:
+  title: the prefix cache
+  role: noise
+  meaning: it keeps the KV cache of earlier prompts in a radix tree
+  remedy: start with --disable-radix-cache
+  frames: |
+    radix_cache.py
+  source: SGLang 1.0.1
+
+in-batch-overlap:
+  title: the overlap of two batches
+  role: noise
+  meaning: it splits a batch, so that one half computes while the other communicates
+  remedy: start without --enable-two-batch-overlap
+  frames: |
+    two_batch_overlap
+  source: SGLang 1.0.1
+
+in-chunk-sizing:
+  title: dynamic chunking
+  role: noise
+  meaning: it predicts the size of each chunk of a prefill
+  remedy: start without --enable-dynamic-chunking
+  frames: |
+    dynamic_chunk
+  source: SGLang 1.0.1
+
+in-graphs:
+  title: the capture or replay of graphs
+  role: noise
+  meaning: decode runs recorded graphs for the batch sizes that were captured
+  remedy: start with --disable-cuda-graph, which is slower
+  frames: |
+    graph_runner.py … in replay
+    in init_forward_metadata_replay
+    in init_forward_metadata_capture
+  source: SGLang 1.0.1
 
 # ---------------------------------------------------------------- facts that agents add to the findings
 

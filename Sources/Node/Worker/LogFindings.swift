@@ -80,26 +80,38 @@ extension Worker {
                 latest.id == shard.id,
                 let since = latest.servesSince.map({ EndTime($0).microsecondsSinceEpoch })
             else { return nil }
-            let limit = EndTime(wall).microsecondsSinceEpoch - Self.errorNote.time
+            let limit = max(
+                EndTime(wall).microsecondsSinceEpoch - Self.errorNote.time,
+                lastStart(besides: shard.group))
             let recent = (logFindings[shard]?.inLog ?? []).filter {
                 // A router calls itself ready before it has workers, and until then it logs each probe as an error.
                 let isInService =
                     latest.role == .router
                     ? $0.time.earliest > since
                     : $0.context.phase == .ready || $0.time.latest > since
-                let repeats = $0.count >= Self.errorNote.count && isInService
-
-                return $0.time.latest > limit && (repeats || FailureKind.named($0.kind).isSeenAlive)
+                let kind = FailureKind.named($0.kind)
+                // Load alone can cause a trend, and every batch repeats it.
+                let repeats = $0.count >= Self.errorNote.count && isInService && !kind.isTrend
+                return $0.time.latest > limit && (repeats || kind.isSeenAlive)
             }
-            func weight(_ found: LogFinding) -> (Int, Int) {
-                (found.kind == FailureKind.errorLine.id ? 0 : 1, found.count)
+            // The table has special entries before general ones.
+            func weight(_ found: LogFinding) -> (Int, Int, Int, Int) {
+                let kind = FailureKind.named(found.kind)
+                return (kind.detail, kind.role == .hint ? 0 : 1, -kind.place, found.count)
             }
             return recent.max { weight($0) < weight($1) }.map {
                 .loggedError(
-                    shard, kind: $0.kind, line: $0.line.shortened(to: 240),
+                    shard, kind: $0.kind, line: $0.line.shortened(to: 400),
                     frame: $0.context.frames.first, count: $0.count)
             }
         }
+    }
+
+    /// When another group of engines last began to serve, in microseconds. Requests fail while a group is away, so
+    /// the errors before that time are over.
+    private func lastStart(besides group: GroupName) -> Int64 {
+        state.instances.filter { $0.name != group && $0.role.isEngine }
+            .compactMap { $0.servesSince.map { EndTime($0).microsecondsSinceEpoch } }.max() ?? .min
     }
 
     // MARK: - The logs of CANN

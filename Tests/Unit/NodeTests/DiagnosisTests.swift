@@ -159,6 +159,30 @@ import Testing
         #expect(try !isShown(on: leader))
     }
 
+    @Test func `the errors from the time in which another group was away end with its repair`()
+        throws
+    {
+        var cluster = try Cluster(.onePrefill, nodes: 4)
+        cluster.settle()
+        let process = try #require(cluster.processes(of: "prefill-0").first)
+        let index = cluster.index(process.node)
+        func isNoted() throws -> Bool {
+            try cluster.status(index).notes.contains { $0.contains("the transfer broke") }
+        }
+        cluster.pass(.seconds(2))
+        let time = finding("exception", cluster, on: index).time
+        let found = LogFinding(kind: "cache-transfer", line: "the transfer broke", time: time)
+        cluster.simulation.give(.logFound(process.shard, [found]), to: index)
+        cluster.pass(.seconds(2))
+        #expect(try isNoted())
+        try cluster.killShard("decode-0", rank: 0)
+        cluster.wait { (try? $0.group("decode-0", by: 0).generation) == 2 }
+        cluster.settle()
+        #expect(try cluster.group("prefill-0", by: 0).generation == 1)
+        #expect(finding("exception", cluster, on: index).time.latest - time.latest < 120_000_000)
+        #expect(try !isNoted())
+    }
+
     @Test func `findings of an older generation do not affect the newer one`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()

@@ -71,13 +71,29 @@ extension FailureKind.Role {
     }
 }
 
+extension LogEnding {
+    fileprivate func sentences(about log: String) -> [String] {
+        var told = phase.map { ["\(log) ends \($0.text)."] } ?? []
+        if !behind.isEmpty {
+            told.append(
+                "These ranks are behind in the load, and the others wait for them: "
+                    + "\(behind.joined(separator: ", ").printable).")
+        }
+        guard !lines.isEmpty else { return told }
+        return told + ["\(log) has these last lines, apart from batches and answers:"]
+            + lines.map { "  \($1 > 1 ? "\($1) times, last: " : "")\($0.printable)" }
+    }
+}
+
 extension LogExplanation {
     fileprivate func text(isOne: Bool, screen: Screen) -> String {
         guard let first else {
-            guard !mentions.isEmpty else { return "No line of this log mentions an error.\n" }
-            let head =
-                "glm-agent finds no failure. Lines that mention an error: \(mentions.count). The last ones:"
-            return ([head] + mentions.suffix(5).map { "  | \($0.printable)" }).text
+            var lines = ["glm-agent finds no failure."]
+            if !mentions.isEmpty {
+                lines.append("Lines that mention an error: \(mentions.count). The last ones:")
+                lines += mentions.suffix(5).map { "  | \($0.printable)" }
+            }
+            return (lines + endings.flatMap { $1.sentences(about: isOne ? "The log" : $0) }).text
         }
         let known = ClusterStatus.Diagnosis(first)
         let place = [
