@@ -7,7 +7,7 @@ public import Consensus
 import Diagnosis
 public import Membership
 public import Planning
-import Profiles
+public import Profiles
 import StateStore
 public import WireProtocol
 
@@ -60,12 +60,15 @@ extension NodeMachine {
         directory.clocks.ahead(of: node, at: now).map { .microseconds($0.middle) }
     }
 
-    /// What the agreed deployment wants from this host. A question may narrow it to one group, and name the version of
-    /// SGLang for which the commands are translated.
-    public func hostPlan(for question: NodeQuestion? = nil) -> HostPlan {
+    /// What the agreed deployment wants from this host. A question may narrow it to one group. `dialect` tells how
+    /// the command of an engine is translated for a preflight.
+    public func hostPlan(
+        for question: NodeQuestion? = nil,
+        dialect: (LaunchSpec, EngineKind) -> Dialect? = { _, _ in nil }
+    ) -> HostPlan {
         switch question {
         case .facts(let group), .software(let group): worker.hostPlan(of: group)
-        case .preflight(let group, let sglang): worker.hostPlan(of: group, sglang: sglang)
+        case .preflight(let group): worker.hostPlan(of: group, dialect: dialect)
         case .reach, .inject, nil: worker.hostPlan()
         }
     }

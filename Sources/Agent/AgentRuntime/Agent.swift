@@ -213,7 +213,8 @@ public final class Agent {
                 driver.give(.found(recipient, $0))
             }
         case .examine(let recipient, let question):
-            questions.answer(question, for: driver.machine.hostPlan(for: question)) { [driver] in
+            let plan = driver.machine.hostPlan(for: question, dialect: questions.software.dialect)
+            questions.answer(question, for: plan) { [driver] in
                 driver.give(.found(recipient, $0))
             }
         case .answer(let id, let answer): driver.answer(id, with: answer)

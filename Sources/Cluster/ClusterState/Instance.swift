@@ -78,7 +78,7 @@ public struct Instance: Hashable, Sendable {
     public internal(set) var retirement: Replacement?
     /// For a router: the workers in its command. The agent keeps the list of a running router current.
     public internal(set) var workers: [PlannedWorker] = []
-    /// The version of SGLang for which all ranks get their arguments. Nil for other programs and for an adopted launch.
+    /// The version of SGLang that the gate found. Nil if it is unknown, for other programs and for an adopted launch.
     public internal(set) var sglang: Version?
     /// Nil for an adopted launch.
     public internal(set) var launchedAt: WallTime?

@@ -218,7 +218,7 @@ extension NodeQuestion: CBORRecord {
         case .facts(let group): output.record(1, group)
         case .reach(let dials, let pings): output.record(2, dials, pings)
         case .inject(let fault): output.record(4, fault)
-        case .preflight(let group, let sglang): output.record(5, group, sglang)
+        case .preflight(let group): output.record(5, group)
         case .software(let group): output.record(6, group)
         }
     }
@@ -228,7 +228,7 @@ extension NodeQuestion: CBORRecord {
         case 1: self = try .facts(launchOf: fields.next())
         case 2: self = try .reach(dials: fields.next(), pings: fields.next())
         case 4: self = try .inject(fields.next())
-        case 5: self = try .preflight(launchOf: fields.next(), sglang: fields.next())
+        case 5: self = try .preflight(launchOf: fields.next())
         case 6: self = try .software(launchOf: fields.next())
         default: throw fields.invalid(Self.self)
         }

@@ -255,8 +255,8 @@ public enum NodeQuestion: Hashable, Sendable {
     case inject(InjectedFault)
     /// Which SGLang and which router are installed for the planned commands of the node, or for that of one group.
     case software(launchOf: GroupName?)
-    /// Whether the installed SGLang accepts these commands, translated for that version.
-    case preflight(launchOf: GroupName?, sglang: Version?)
+    /// Whether the installed SGLang accepts these commands, as the node translates them.
+    case preflight(launchOf: GroupName?)
 }
 
 /// A port to connect to.

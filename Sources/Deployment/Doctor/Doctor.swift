@@ -71,7 +71,7 @@ struct Checker {
         _ = checkAnswers()
         check = .versions
         checkInstalledSoftware()
-        compareInstalledSGLang()
+
     }
 
     mutating func report(

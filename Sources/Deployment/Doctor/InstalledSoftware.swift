@@ -1,5 +1,5 @@
 // The software that the commands of a node need. It decides which command is launched: the arguments of an engine are
-// translated for the version of SGLang, and those of a router for the router that is installed.
+// translated for the installed SGLang, and those of a router for the router that is installed.
 
 public import Ascend
 import Base
@@ -9,6 +9,8 @@ public import Profiles
 public struct InstalledSoftware: Codable, Hashable, Sendable {
     /// The version of SGLang as Python prints it. Nil if no command needs SGLang.
     public var sglang: Fact<String>?
+    /// The flags of SGLang's parser, with their allowed values. Nil if the version tells them.
+    public var parser: Fact<[Argument]>?
     /// The command that starts the installed router. The gap is `notInstalled` if there is none. Nil if no command
     /// needs a router that glm-agent knows.
     public var router: Fact<[String]>?
@@ -28,11 +30,31 @@ public struct InstalledSoftware: Codable, Hashable, Sendable {
     /// version becomes a part of the Raft log.
     public var version: Version? { Self.version(sglang) }
 
+    /// Nil if nothing is known about SGLang, so that the profile is launched as it is written.
+    public var dialect: Dialect? {
+        parser?.value.map(Dialect.parser) ?? version.map(Dialect.version)
+    }
+
+    /// Whether only the parser can tell which arguments SGLang accepts.
+    public var needsParser: Bool { sglang != nil && version?.isKnownSGLang != true }
+
+    /// Why the arguments for SGLang are a guess. Nil if they are not.
+    public var doubt: String? {
+        guard let sglang, needsParser, parser?.value == nil else { return nil }
+        let found = sglang.value.map { "its version \"\($0.prefix(200))\" is no known release" }
+        let reasons = [found ?? sglang.gap?.description, parser?.gap?.description]
+        return "SGLang does not tell which arguments it accepts ("
+            + reasons.compactMap { $0 }.joined(separator: "; ") + "), so it gets "
+            + (version.map { "those of version \($0)" } ?? "them as the profile has them")
+    }
+
     /// Nil if MemFabric is not needed or not installed.
     public var memfabricVersion: Version? { Self.version(memfabric) }
 
     private static func version(_ fact: Fact<String>?) -> Version? {
-        fact?.value.flatMap { $0.utf8.count <= 200 ? Version($0) : nil }
+        fact?.value.flatMap { $0.utf8.count <= 200 ? Version($0) : nil }.flatMap {
+            $0.isTagged ? $0 : nil
+        }
     }
 
     public var lacksRouter: Bool { router?.gap?.kind == .notInstalled }
@@ -61,16 +83,13 @@ public struct TransferMismatch: Hashable, Sendable {
 }
 
 extension Checker {
-    /// Part of check 7. Nobody knows which arguments an SGLang without a version understands. If the search for a
-    /// router fails, the published one is launched, and its own error message tells more.
+    /// Part of check 7. If a search fails, the published command is launched, and its own error message tells more.
     mutating func checkInstalledSoftware() {
         for (node, software) in cluster.installed {
-            if let sglang = software.sglang, software.version == nil {
-                let why = sglang.value.map { "Python says \"\($0)\"" } ?? sglang.gap?.description
+            if let doubt = software.doubt {
                 report(
-                    .error, node, "cannot tell its version of SGLang: \(why ?? "")",
-                    remedy: "install a release of SGLang for the Python in the command of the "
-                        + "profile, or build it from a full working copy")
+                    .unknown, node, doubt,
+                    remedy: "if SGLang rejects an argument, correct it in `overrides`")
             }
             if software.lacksRouter {
                 report(
@@ -90,7 +109,9 @@ extension Checker {
         }
         compare(
             .error, "memfabric-hybrid",
-            versions.map { ($0.node, MemFabric.behaviour(of: $0.value).sharesStore) },
+            versions.filter { MemFabric.isKnown($0.value) }.map {
+                ($0.node, MemFabric.behaviour(of: $0.value).sharesStore)
+            },
             shown: { "a version \($0 ? "with" : "without") a shared store" },
             remedy: "install one version on all prefill and decode nodes")
         for (node, version) in versions {
@@ -102,11 +123,4 @@ extension Checker {
         }
     }
 
-    /// All ranks of a group get their arguments for one version of SGLang.
-    mutating func compareInstalledSGLang() {
-        compare(
-            .error, "sglang",
-            cluster.installed.compactMap { node, found in found.version.map { (node, $0) } },
-            remedy: "install one version on all nodes of the group")
-    }
 }

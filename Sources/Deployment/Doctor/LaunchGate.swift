@@ -64,7 +64,7 @@ public struct AcceptedFinding: Codable, Hashable, Sendable {
 
 extension ClusterExamination {
     /// The findings that matter for the launch of the examined group. Those that prevent it come first. A silent node
-    /// and unclear software always prevent it, because the commands of the group cannot be made then.
+    /// and a missing router prevent it even if the hosts were not examined.
     public func gate(accepting accepted: [AcceptedFinding]) -> [GateFinding] {
         let found = answered.isEmpty ? [] : DoctorReport(of: self).gate(accepting: accepted)
         if found.first?.effect == .blocks { return found }

@@ -42,12 +42,13 @@ extension SoftwareFault.Step {
     public var blocksLaunch: Bool { meaning(for: "").0 == .error }
 
     /// Not every model needs ATB, and not every route of SGLang is affected by FastAPI. So these are warnings.
+    /// An error is a step that the engine makes too, with the same code. Triton's list of backends is only a sign.
     fileprivate func meaning(for shard: String) -> (Severity, what: String, remedy: String) {
         let install = "repair the installation, or use another image"
         let upgrade =
             "install a newer transformers that knows this model; a model with its own code needs --trust-remote-code"
         return switch self {
-        case .python: (.error, "Python ends before SGLang starts", install)
+        case .python: (.error, "Python cannot be started", install)
         case .torch:
             (
                 .error, "torch_npu cannot be imported",
@@ -68,7 +69,7 @@ extension SoftwareFault.Step {
             )
         case .triton:
             (
-                .error, "Triton has no backend for Ascend",
+                .warning, "Triton has no backend for Ascend",
                 "uninstall triton and triton-ascend, and then install only triton-ascend"
             )
         case .atb:

@@ -28,15 +28,14 @@ extension LaunchSpec {
         return LaunchSpec(profile, modelPath, group, rank, interface, words, workers)
     }
 
-    /// The launch spec for the installed version of SGLang. If that is nil, the profile is used without translation.
-    /// - Throws: the settings of the profile that this version does not support.
+    /// The launch spec for the installed SGLang. If that is nil, the profile is used without translation.
+    /// - Throws: the settings of the profile that this SGLang does not support.
     public static func make(
         profile: Profile, modelPath: String, group: Assignment, rank: NodeRank, interface: String,
-        sglang: Version?, workers: [PlannedWorker] = []
+        sglang: Dialect?, workers: [PlannedWorker] = []
     ) throws(DialectRefusal) -> LaunchSpec {
         let words = try profile.role(group.role).map { role throws(DialectRefusal) in
-            guard let sglang else { return profile.untranslated(role) }
-            return try profile.translated(role, for: sglang)
+            try profile.translated(role, into: sglang)
         }
         return LaunchSpec(profile, modelPath, group, rank, interface, words, workers)
     }

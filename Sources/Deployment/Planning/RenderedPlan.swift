@@ -48,7 +48,8 @@ public struct RenderedPlan: Encodable, Sendable {
             specs += try group.ranks.indices.map { rank throws(DialectRefusal) in
                 try LaunchSpec.make(
                     profile: profile, modelPath: modelPath, group: group, rank: NodeRank(rank),
-                    interface: interface(group.ranks[rank].node), sglang: sglang,
+                    interface: interface(group.ranks[rank].node),
+                    sglang: sglang.map(Dialect.version),
                     workers: plan.workers)
             }
         }

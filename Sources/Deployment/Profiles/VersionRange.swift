@@ -55,6 +55,14 @@ public struct Version: Hashable, Comparable, Sendable, CustomStringConvertible {
         self = version
     }
 
+    /// False for `0.0.0.dev…`, which a build gets if its repository has no release tag.
+    public var isTagged: Bool { numbers != [0] }
+
+    /// Whether this is neither a development build, nor a candidate, nor somebody's own build.
+    var isRelease: Bool {
+        isTagged && stage.first == .max && stage.last == .max && !description.contains("+")
+    }
+
     /// Whether the text consists of letters and digits, with single separators between them.
     private static func isLocal(_ text: Substring) -> Bool {
         text.split(omittingEmptySubsequences: false) { ".-_".contains($0) }.allSatisfy { part in

@@ -15,7 +15,7 @@ public enum ShardReason: Codable, Hashable, Sendable {
     case notAllowed(Objection)
     /// The command cannot be translated for the installed program.
     case untranslatable(DialectRefusal)
-    /// The node no longer has the SGLang or the router that the launch gate found.
+    /// The node no longer has the router that the launch gate found.
     case softwareChanged
     /// Its generation was replaced before it could start.
     case superseded

@@ -261,7 +261,7 @@ public struct ClusterSimulation {
             if spec.role == .router { note("\(shard) is launched as \(engine)") }
             if engine == .sglang, spec.role.isEngine {
                 invariants.launchedThroughGate(
-                    shard, on: nodes[index].node, sglang: hosts[index].sglang.value,
+                    shard, on: nodes[index].node,
                     isGateOn: machines[index]?.policy.launchGate != .off)
             }
             launch(shard, spec, on: index)

@@ -94,8 +94,7 @@ struct Invariants {
         var waitedFor: Set<NodeID> = []
         /// The nodes that were examined for it, and had free dies and the weights.
         var examined: Set<NodeID> = []
-        /// The versions of SGLang with which its ranks have started.
-        var sglang: Set<String?> = []
+
         /// Whether one of its engines has ended or hangs.
         var hasFailed = false
         /// Whether a test request through it failed in the transfer.
@@ -486,16 +485,12 @@ struct Invariants {
         self[Launch(group: group, generation: generation.next)].examined.insert(node)
     }
 
-    /// A rank with dies may start only after a successful examination of its node. All ranks have the same SGLang.
+    /// A rank with dies may start only after a successful examination of its node.
     mutating func launchedThroughGate(
-        _ shard: ShardID, on node: NodeID, sglang: String?, isGateOn: Bool
+        _ shard: ShardID, on node: NodeID, isGateOn: Bool
     ) {
         if isGateOn, !self[Launch(shard)].examined.contains(node) {
             broken("\(shard) is launched without a successful examination of \(node)")
-        }
-        self[Launch(shard)].sglang.insert(sglang)
-        if self[Launch(shard)].sglang.count > 1 {
-            broken("\(shard) is launched with another SGLang than the other ranks")
         }
     }
 

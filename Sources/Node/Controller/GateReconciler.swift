@@ -163,7 +163,7 @@ struct GateReconciler: Sendable {
         findings =
             findings.filter { $0.effect == .blocks } + findings.filter { $0.effect != .blocks }
         if gate.subject.isRunning { findings.removeAll(where: cluster.state.isOfRunningEngine) }
-        gate.sglang = group.nodes.first.flatMap { examination.software[$0]?.version }
+        gate.sglang = group.nodes.compactMap { examination.software[$0]?.version }.first
         // If the nodes differ, the version with the strictest rule counts.
         let found = group.nodes.compactMap { examination.software[$0]?.memfabricVersion }.sorted()
             .map(TransferRule.init)

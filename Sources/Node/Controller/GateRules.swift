@@ -74,8 +74,8 @@ struct GateRules: ClusterReader {
     {
         guard let profile = state.deployment?.profile else { return [] }
         do {
-            if let sglang = software?.version, let role = profile.role(group.role) {
-                _ = try profile.translated(role, for: sglang)
+            if let role = profile.role(group.role) {
+                _ = try profile.translated(role, into: software?.dialect)
             } else if group.role == .router, let router = software?.router?.value {
                 _ = try profile.withRouter(router)
             }

@@ -67,8 +67,7 @@ public struct DoctorRound: Equatable, Sendable {
         case .facts: .facts(launchOf: scope.group)
         case .reach: reachQuestion(for: node)
         case .software: .software(launchOf: scope.group)
-        case .preflight:
-            .preflight(launchOf: scope.group, sglang: examination.software[node]?.version)
+        case .preflight: .preflight(launchOf: scope.group)
         }
     }
 

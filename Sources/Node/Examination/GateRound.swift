@@ -43,9 +43,11 @@ struct GateRound: Equatable, Sendable {
 }
 
 extension NodeQuestion {
-    /// How long a node may take to answer. The preflight imports SGLang, which takes long.
+    /// How long a node may take to answer. The search for software and the preflight may import SGLang, which takes long.
     func timeout(_ configuration: NodeConfiguration) -> Duration {
-        let factor = if case .preflight = self { 3 } else { 1 }
-        return configuration.examinationTimeout * factor
+        switch self {
+        case .software, .preflight: configuration.examinationTimeout * 3
+        case .facts, .reach, .inject: configuration.examinationTimeout
+        }
     }
 }

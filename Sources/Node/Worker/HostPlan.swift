@@ -43,7 +43,7 @@ public struct ShardOfPlan: Sendable {
     /// The ranges in which it searches for a free port that its peers must reach.
     public let searchedPorts: [SearchedPorts]
     public let stage: Stage
-    /// Why the profile cannot be translated for the given SGLang version. `spec` is then not translated.
+    /// Why the profile cannot be translated for the installed SGLang. `spec` is then not translated.
     public let refusal: String?
 
     public enum Stage: Hashable, Sendable {
@@ -57,12 +57,14 @@ public struct ShardOfPlan: Sendable {
 }
 
 extension Worker {
-    /// The plan for one group or for all. The commands are translated for the given SGLang version. Without a version
-    /// they are as the profile has them. The file's deployment stands in while this node has no agreed one.
-    func hostPlan(of group: GroupName? = nil, sglang: Version? = nil) -> HostPlan {
+    /// The plan for one group or for all. Each command is translated into its dialect. Without a dialect
+    /// it is as the profile has it. The file's deployment stands in while this node has no agreed one.
+    func hostPlan(
+        of group: GroupName? = nil, dialect: (LaunchSpec, EngineKind) -> Dialect? = { _, _ in nil }
+    ) -> HostPlan {
         let wanted = deployment ?? configuration.deployment
         let groups = (state.plan?.groups ?? []).filter { group == nil || $0.name == group }
-        let shards = plannedShards(of: groups, sglang: sglang)
+        let shards = plannedShards(of: groups, dialect: dialect)
         let own = shards.map(\.spec).filter(\.role.isEngine)
         let examples = groups.filter(\.role.isEngine).grouped(by: \.role).map { $0.members[0] }
         return HostPlan(
@@ -71,13 +73,16 @@ extension Worker {
             shards: shards, objection: checked?.objection,
             floatingAddress: wanted.endpoint?.address,
             engines: own.isEmpty
-                ? plannedShards(of: examples, as: .master, sglang: sglang).map(\.spec) : own,
+                ? plannedShards(of: examples, as: .master, dialect: dialect).map(\.spec) : own,
             hasPreflight: wanted.engine.isSGLang && wanted.policy.hasPreflight
                 && wanted.policy.launchGate != .off,
             searchPaths: own.first?.environment.searchPaths ?? wanted.profile.searchPaths)
     }
 
-    private func plannedShards(of groups: [Assignment], as rank: NodeRank? = nil, sglang: Version?)
+    private func plannedShards(
+        of groups: [Assignment], as rank: NodeRank? = nil,
+        dialect: (LaunchSpec, EngineKind) -> Dialect?
+    )
         -> [ShardOfPlan]
     {
         guard let deployment else { return [] }
@@ -96,7 +101,7 @@ extension Worker {
             do throws(DialectRefusal) {
                 spec = try LaunchSpec.make(
                     profile: profile, modelPath: deployment.modelPath, group: group, rank: rank,
-                    interface: configuration.interface, sglang: sglang)
+                    interface: configuration.interface, sglang: dialect(spec, deployment.engine))
             } catch {
                 refusal = "\(error)"
             }

@@ -1,6 +1,5 @@
 // From a wanted shard to its command. The agent prepares the host and answers once, with the software that is
-// installed. An engine gets its arguments for the version of SGLang that was agreed with the launch, so all ranks get
-// the same. A router gets its arguments for the router that is installed.
+// installed. An engine gets its arguments for the SGLang of its node, and a router for the router of its node.
 
 import Ascend
 import Base
@@ -42,12 +41,15 @@ extension Worker {
 
     private mutating func launch(_ shard: ShardID, with software: InstalledSoftware) {
         guard let (group, deployment) = launchable(shard) else { return }
-        let sglang = state.instance(shard.id)?.sglang
-        let hasSGLang = software.sglang == nil || sglang != nil && software.version == sglang
-        guard hasSGLang, !software.lacksRouter else {
+        guard !software.lacksRouter else {
             return drive(shard, .prepared(obstacle: .softwareChanged))
         }
         if let version = software.version { log(.info, "SGLang \(version) is installed here") }
+        // A node that knows nothing about its SGLang probably has that of the other ranks.
+        let agreed = software.sglang == nil ? nil : state.instance(shard.id)?.sglang
+        var software = software
+        if software.dialect == nil, let agreed { software.sglang = .known(agreed.description) }
+        if let doubt = software.doubt { log(.warning, "\(shard): \(doubt)") }
         let isRehearsal = deployment.engine == .rehearsal
         let router =
             isRehearsal && group.role == .router ? Self.rehearsedRouter : software.router?.value
@@ -56,14 +58,14 @@ extension Worker {
             if let router { profile = try profile.withRouter(router) }
             var spec = try LaunchSpec.make(
                 profile: profile, modelPath: deployment.modelPath, group: group, rank: shard.rank,
-                interface: configuration.interface, sglang: software.version,
+                interface: configuration.interface, sglang: software.dialect,
                 workers: state.instance(shard.id)?.workers ?? [])
             if isRehearsal { spec.selectRehearsedVersion(of: profile) }
             if group.role == .router, let address = deployment.endpoint?.address {
                 spec.floatingAddress = address
                 if group.http.port != address.port { spec.routerPort = group.http.port }
             }
-            if let program = software.version.map({ "SGLang \($0)" })
+            if let program = software.sglang.map({ "SGLang \($0.value ?? "without a version")" })
                 ?? software.router?.value?.joined(separator: " "), !spec.translations.isEmpty
             {
                 let changes = spec.translations.map(\.summary).joined(separator: "; ")

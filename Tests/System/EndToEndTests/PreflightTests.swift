@@ -50,6 +50,37 @@ extension EndToEnd {
             }
         }
 
+        @Test(arguments: [
+            ("0.0.0.dev7+gabc1234", ["--moe-dense-tp-size"], "check"),
+            ("", ["--moe-dense-tp-size"], "off"), ("0.0.0.dev7", [], "off"),
+        ])
+        func `an SGLang without a known version gets the arguments that its parser accepts`(
+            version: String, flags: [String], preflight: String
+        ) throws {
+            let hosts = try (1...2).map {
+                try PretendNode(["server": "\($0)", "sglang": "0.0.0.dev7"])
+            }
+            let directory = try TestCluster.makeDirectory()
+            defer { try? Files.removeTree(directory) }
+            let python = try StandInPython(in: "\(directory)/python")
+            try python.installSGLang(version, flags: flags)
+            var settings = ClusterSettings()
+            settings.topology = .mixed
+            settings.engine = "sglang"
+            settings.profileFile =
+                python.profile(extending: Topology.mixed.rawValue)
+                + "arguments: {--moe-dense-tp: 1}\n"
+            settings.weights = "/data/glm-5.1"
+            settings.preflight = preflight
+            settings.hostRoots = hosts.map(\.directory)
+            try TestCluster.run(settings) { cluster in
+                _ = try cluster.waitUntilReady()
+                let flag = flags.first ?? "--moe-dense-tp"
+                #expect(python.engineWords.contains(flag), "\(python.engineWords)")
+                #expect(python.preflightWords.contains(flag) == (preflight == "check"))
+            }
+        }
+
         private func text(_ host: PretendNode, _ parameter: String) throws -> String {
             let bytes = try Files.read("\(host.directory)/proc/sys/\(parameter)")
             return String(decoding: bytes, as: UTF8.self).split(separator: "\n").first

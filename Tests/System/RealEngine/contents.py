@@ -131,14 +131,19 @@ def large_model():
 
 
 def launch_gate():
-    """The host cache is too large, so that no engine starts even with a sound model."""
+    """The host cache is too large, so that no engine starts even with a sound model. The real SGLang has the version of a
+    vendor's build. The preflight reaches the model only if the parser has led to a new name for --cuda-graph-bs."""
     unknown = (GPT2 / "config.json").read_bytes().replace(b'"gpt2"', b'"of_tomorrow"')
     with model({"config.json": unknown}) as directory, Cluster(Loopback(1)) as cluster:
+        wheel = cluster.directory / "packages/sglang-0.0.0.dev7.dist-info"
+        wheel.mkdir(parents=True)
+        write(wheel / "METADATA", "Name: sglang\nVersion: 0.0.0.dev7+gabc1234\n")
         profile = write(cluster.directory / "profile.yaml", json.dumps({
             "profile": "contents", "model": "GPT-2", "hardware": "CPU", "cards": 1,
             "command": [sys.executable, "-m", "sglang.launch_server"],
-            "environment": {"http_proxy": "http://127.0.0.1:9", "no_proxy": "", "NO_PROXY": ""},
-            "arguments": {"--model-path": "{model}", "--host": "{address}", "--port": "{http_port}",
+            "environment": {"http_proxy": "http://127.0.0.1:9", "no_proxy": "", "NO_PROXY": "",
+                            "PYTHONPATH": f"{wheel.parent}:{{inherited}}"},
+            "arguments": {"--model-path": "{model}", "--host": "{address}", "--port": "{http_port}", "--cuda-graph-bs": 8,
                           "--enable-metrics": True, "--enable-hierarchical-cache": True, "--hicache-size": 99999},
             "roles": {"mixed": {"groups": 1, "nodes": 1, "devices": 1, "ports": {"http": 18000}}}}))
         node = cluster[1]

@@ -1,4 +1,4 @@
-// Tests that all ranks of a group get their arguments for the one version of SGLang that their nodes have.
+// Tests that each rank gets its arguments for the SGLang of its node, and that no version keeps a group waiting.
 
 import Ascend
 import Base
@@ -54,61 +54,34 @@ import Testing
         #expect(told.count == 4 && told.contains { $0.contains("--attn-dp-size") }, "\(told)")
     }
 
-    @Test func `a group waits with the reason if the profile refuses its version`() throws {
-        var cluster = try cluster(version: "0.5.8")
-        cluster.pass(.seconds(30))
-        #expect(try cluster.group("prefill-0", by: 0).why.contains("0.5.8 is older"))
-        #expect(cluster.launches == 0)
-    }
-
     @Test(
         arguments: [
-            (
-                Fact.known("main-a3"),
-                "node-4: cannot tell its version of SGLang: Python says \"main-a3\""
-            ),
-            (
-                .unknown(Gap(.timedOut, "python3", "no answer")),
-                "version of SGLang: python3: no answer"
-            ),
-            (.known("0.5.18"), "sglang: 0.5.20 on node-3, 0.5.18 on node-4"),
+            Fact.known("0.0.0.dev7+gabc1234"), .known("main-a3"),
+            .unknown(Gap(.timedOut, "python3", "no answer")),
         ], [true, false])
-    func `a group waits and says so while one node has no version or another one`(
-        node: (sglang: Fact<String>, why: String), hasGate: Bool
+    func `an SGLang that tells nothing gets the profile as it is written, with a warning`(
+        sglang: Fact<String>, hasGate: Bool
     ) throws {
-        var cluster = try cluster(version: "0.5.20", hasGate: hasGate)
-        cluster.simulation.hosts[3].sglang = node.sglang
-        cluster.pass(.seconds(30))
-        let group = try cluster.group("decode-0", by: 0)
-        #expect(group.state == .waiting && group.generation == 0)
-        #expect(group.why.contains(node.why), "\(group.why)")
-        install("0.5.20", on: &cluster)
+        var cluster = try cluster(version: "", hasGate: hasGate)
+        for index in cluster.indices { cluster.simulation.hosts[index].sglang = sglang }
+        cluster.settle()
+        #expect(lines(cluster, with: Self.translated).isEmpty)
+        #expect(lines(cluster, with: "so it gets them as the profile has them").count == 4)
+    }
+
+    @Test func `a version below the profile's range is launched`() throws {
+        var cluster = try cluster(version: "0.5.8")
         cluster.settle()
     }
 
-    @Test(arguments: [Fact.known("0.5.20"), .unknown(Gap(.timedOut, "python3", "no answer"))])
-    func `a version that changes after the gate starts no rank and is no failure`(
-        sglang: Fact<String>
+    @Test(arguments: [(Fact.known("0.5.18"), 3), (.unknown(Gap(.timedOut, "python3", "")), 4)])
+    func `a node gets the arguments for its own version, or else for that of its group`(
+        sglang: Fact<String>, translated: Int
     ) throws {
-        var cluster = try cluster(version: "0.5.18")
-        let decode = GroupName("decode-0")
-        cluster.simulation.invariants.operatorTouched(decode)
-        let end = cluster.simulation.now + .seconds(30)
-        func isLaunched(_ machine: NodeMachine?) -> Bool {
-            machine?.state.current(of: decode) != nil
-        }
-        while !cluster.simulation.machines.contains(where: isLaunched), cluster.simulation.now < end
-        {
-            cluster.pass(.microseconds(100))
-        }
-        let late = cluster.leader == 3 ? 2 : 3
-        cluster.simulation.hosts[late].sglang = sglang
-        cluster.pass(.seconds(20))
-        #expect(lines(cluster, with: "\(cluster.name(late)) launches decode-0").isEmpty)
-        let record = try cluster.machine(0).state.record(of: decode)
-        #expect(record.generation == Generation(1) && !record.hasCurrent && record.failures == 0)
-        install("0.5.20", on: &cluster)
+        var cluster = try cluster(version: "0.5.20")
+        cluster.simulation.hosts[3].sglang = sglang
         cluster.settle()
+        #expect(lines(cluster, with: "\(Self.translated) SGLang 0.5.20: ").count == translated)
     }
 
     @Test func `other engines ignore the version of SGLang`() throws {

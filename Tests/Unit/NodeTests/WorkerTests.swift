@@ -85,12 +85,10 @@ import WireProtocol
     }
 
     @Test(arguments: ["main", "0.5.20"])
-    mutating func `a shard waits if its SGLang is not the agreed one`(sglang: String) {
+    mutating func `a shard is launched even if its SGLang is not the agreed one`(sglang: String) {
         launch()
         _ = step()
-        #expect(step(prepared(sglang: sglang)) == [])
-        let report = worker.currentReport[shard]
-        #expect(report?.state == .waiting && report?.reason == .softwareChanged)
+        #expect(step(prepared(sglang: sglang)) == ["launches"])
     }
 
     @Test

@@ -53,7 +53,7 @@ final class InventoryPublisher {
     private func poll() {
         guard !isBusy else { return }
         preflights.prepare { [driver] in
-            driver.machine.hostPlan(for: .preflight(launchOf: nil, sglang: $0))
+            driver.machine.hostPlan(for: .preflight(launchOf: nil), dialect: $0)
         }
         guard let last, last.subject == subject(of: driver.machine.hostPlan()),
             driver.loop.now < last.nextAt

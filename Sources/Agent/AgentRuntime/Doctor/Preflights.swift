@@ -12,12 +12,10 @@ import Profiles
 
 /// Runs the preflights of this node.
 final class Preflights {
-    private typealias Outcome = (faults: Fact<[SoftwareFault]>, at: Instant, took: Duration)
 
     private let software: EngineSoftware
     private let examiner: NodeExaminer
-    private var outcomes: [[AnyHashable]: Outcome] = [:]
-    private var waiting: [[AnyHashable]: [(Fact<[SoftwareFault]>) -> Void]] = [:]
+    private let results: SlowAnswers<Fact<[SoftwareFault]>>
     /// What `prepare` has last seen.
     private var prepared: [[AnyHashable]] = []
     /// When `prepare` tries again after an error. An error that has passed must not delay a failover.
@@ -27,6 +25,7 @@ final class Preflights {
     init(_ software: EngineSoftware, _ examiner: NodeExaminer) {
         self.software = software
         self.examiner = examiner
+        results = SlowAnswers(examiner.loop) { faults, _ in faults.isFinal }
     }
 
     /// The results for the planned engines of this node.
@@ -41,9 +40,9 @@ final class Preflights {
             }, then: completion)
     }
 
-    /// Gets the results that a later launch may need. `plan` translates the commands for a version of SGLang.
-    func prepare(_ plan: @escaping (Version?) -> HostPlan) {
-        let wanted = plan(nil)
+    /// Gets the results that a later launch may need. `plan` translates the commands.
+    func prepare(_ plan: @escaping ((LaunchSpec, EngineKind) -> Dialect?) -> HostPlan) {
+        let wanted = plan { _, _ in nil }
         let keys = wanted.engines.map { key($0, wanted.engine) }
         guard wanted.hasPreflight, wanted.objection == nil,
             keys != prepared || retryAt.map({ $0 <= examiner.loop.now }) == true,
@@ -51,9 +50,9 @@ final class Preflights {
         else { return }
         (prepared, retryAt) = (keys, nil)
         software.sourceScripts(of: first, wanted.engine) { [self] in
-            software.find(for: first, wanted.engine) { [self] found in
-                let translated = plan(found.version)
-                guard found.version != nil, translated.objection == nil else { return }
+            software.find(for: first, wanted.engine) { [self] _ in
+                let translated = plan(software.dialect)
+                guard translated.objection == nil else { return }
                 translated.engines.gatherInTurn(
                     { [self] (spec, done: @escaping (Int) -> Void) in
                         run(spec, translated.engine) { [self] faults, age in
@@ -65,28 +64,13 @@ final class Preflights {
         }
     }
 
-    /// An earlier result is returned at once, with its age. After an error, the preflight is repeated for the next
-    /// question, because a repair need not change a version. That takes at most a third of the time.
     private func run(
         _ spec: LaunchSpec, _ engine: EngineKind,
         completion: @escaping (Fact<[SoftwareFault]>, _ ageSeconds: Int) -> Void
     ) {
-        let (key, loop) = (key(spec, engine), examiner.loop)
-        let (began, isRunning) = (loop.now, waiting[key] != nil)
-        if let last = outcomes[key] {
-            let age = began - last.at
-            loop.soon { completion(last.faults, max(1, Int(age.inSeconds))) }
-            guard !last.faults.isFinal, age >= last.took * 2, !isRunning else { return }
-            waiting[key] = []
-        } else {
-            waiting[key, default: []].append { completion($0, 0) }
-        }
-        guard !isRunning else { return }
-        software.preflight(spec, engine) { [self] faults in
-            if outcomes.count >= 64 { outcomes = [:] }
-            outcomes[key] = (faults, loop.now, loop.now - began)
-            for completion in waiting.removeValue(forKey: key) ?? [] { completion(faults) }
-        }
+        results.get(
+            key(spec, engine), asking: { software.preflight(spec, engine, completion: $0) },
+            completion: completion)
     }
 
     private func key(_ spec: LaunchSpec, _ engine: EngineKind) -> [AnyHashable] {

@@ -17,7 +17,9 @@ final class EngineSoftware {
     /// How long Python may take to name the installed software.
     private static let searchLimit = Duration.seconds(30)
     /// SGLang also imports PyTorch and the vendor's libraries.
-    private static let preflightLimit = Duration.seconds(120)
+    private static let importLimit = Duration.seconds(120)
+    /// A working copy of SGLang can change while its version stays, so its parser is asked again after this time.
+    private static let parserAge = Duration.seconds(600)
 
     private let loop: Loop
     private let mode: AscendEnvironmentMode
@@ -26,6 +28,9 @@ final class EngineSoftware {
     private let environment: [String: String]
     private let scripts: AscendEnvironment
     private let notes: AgentNotes
+    private let parsers: SlowAnswers<Fact<[Argument]>>
+    /// What was last found for each Python of an engine.
+    private var latest: [[AnyHashable]: InstalledSoftware] = [:]
 
     init(
         _ loop: Loop, _ configuration: AgentConfiguration, environment: [String: String],
@@ -37,6 +42,7 @@ final class EngineSoftware {
         self.environment = environment
         self.scripts = scripts
         self.notes = notes
+        parsers = SlowAnswers(loop) { flags, age in flags.value != nil && age < Self.parserAge }
     }
 
     // MARK: - The environment
@@ -98,11 +104,9 @@ final class EngineSoftware {
                 self.find(for: spec, plan.engine, completion: done)
             }
         } then: { (found: [InstalledSoftware]) in
-            completion(
-                InstalledSoftware(
-                    sglang: found.compactMap(\.sglang).first,
-                    router: found.compactMap(\.router).first,
-                    memfabric: found.compactMap(\.memfabric).first))
+            var software = found.first { $0.sglang != nil } ?? InstalledSoftware()
+            software.router = found.compactMap(\.router).first
+            completion(software)
         }
     }
 
@@ -127,7 +131,7 @@ final class EngineSoftware {
                     let missing = Gap(.notInstalled, SGLangFinder.memfabric, "")
                     software.memfabric = found.memfabric.map { .known($0) } ?? .unknown(missing)
                 }
-                completion(software)
+                self.complete(software, for: spec, engine, completion: completion)
             }
         } else if let python = spec.routerPython, let own = RouterProgram(command: spec.argv) {
             let others = SGLang.known.routers.filter { $0.name != own.name }
@@ -148,6 +152,48 @@ final class EngineSoftware {
         }
     }
 
+    /// The dialect that the last search found for an engine.
+    func dialect(of spec: LaunchSpec, _ engine: EngineKind) -> Dialect? {
+        latest[key(spec, engine)]?.dialect
+    }
+
+    private func key(_ spec: LaunchSpec, _ engine: EngineKind) -> [AnyHashable] {
+        [engine, spec.argv.first, spec.source, spec.removed, spec.environment.searchPaths]
+    }
+
+    /// Adds the flags of the parser if the version does not tell them. A search that fails on a busy node does not
+    /// show that the software has changed, so the earlier versions then count.
+    private func complete(
+        _ found: InstalledSoftware, for spec: LaunchSpec, _ engine: EngineKind,
+        completion: @escaping (InstalledSoftware) -> Void
+    ) {
+        let key = key(spec, engine)
+        var software = found
+        if let last = latest[key], last.sglang?.value != nil, found.sglang?.value == nil {
+            software = last
+        }
+        func end() {
+            latest[key] = software
+            completion(software)
+        }
+        guard software.needsParser else { return end() }
+        parsers.get(key + [software.sglang?.value]) { done in
+            let (finder, source) = launchFinder(spec, engine)
+            finder.findFlags(
+                python: spec.argv.first ?? "python3", source: source, within: Self.importLimit
+            ) { flags in
+                done(flags.map { $0.sorted { $0.key < $1.key }.map(Argument.init) })
+            }
+        } completion: { [self] flags, _ in
+            // The same holds for a parser that has answered before.
+            let last = latest[key].flatMap {
+                $0.sglang?.value == software.sglang?.value ? $0.parser?.value : nil
+            }
+            software.parser = (flags.value ?? last).map { .known($0) } ?? flags
+            end()
+        }
+    }
+
     private static func fact<Value>(
         _ answer: Result<Value, PlainError>, from python: String
     ) -> Fact<Value> {
@@ -164,6 +210,14 @@ final class EngineSoftware {
         _ spec: LaunchSpec, _ engine: EngineKind,
         completion: @escaping (Fact<[SoftwareFault]>) -> Void
     ) {
+        let (finder, source) = launchFinder(spec, engine)
+        finder.preflight(
+            spec.words.open, source: source, within: Self.importLimit, completion: completion)
+    }
+
+    /// Runs Python with all variables of a launch, after the scripts that are returned with it.
+    private func launchFinder(_ spec: LaunchSpec, _ engine: EngineKind) -> (SGLangFinder, [String])
+    {
         var (environment, source) = beginning(of: spec, engine)
         // The other variables may be secret, so they do not stand in the command line.
         let searchPaths = spec.environment.searchPaths
@@ -173,9 +227,8 @@ final class EngineSoftware {
         var container = engine.image.map { Container($0, root: root) }
         container?.options += others.map { "--env=\($0.name)" }
         container?.shareExisting(spec.argv.dropFirst())
-        SGLangFinder(
-            loop, environment: environment, unset: unset, searchPaths: searchPaths, in: container
-        ).preflight(
-            spec.words.open, source: source, within: Self.preflightLimit, completion: completion)
+        let finder = SGLangFinder(
+            loop, environment: environment, unset: unset, searchPaths: searchPaths, in: container)
+        return (finder, source)
     }
 }

@@ -40,7 +40,10 @@ public final class SGLangFinder {
             let memfabric = lines.first { $0.hasPrefix("\(Self.memfabric) ") }?.split(
                 separator: " "
             ).last
-            return lines.first.map { (String($0), memfabric.map(String.init)) }
+            // Python or the container runtime may print warnings before the answer.
+            let sglang =
+                lines.first { $0.first?.isNumber == true && !$0.contains(" ") } ?? lines.first
+            return sglang.map { (String($0), memfabric.map(String.init)) }
         }
     }
 

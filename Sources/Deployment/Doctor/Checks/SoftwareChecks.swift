@@ -50,6 +50,7 @@ extension Checker {
             let sglang = missing.firstIndex(of: "sglang")
         {
             missing.remove(at: sglang)
+            // A working copy on the search path has no package. The preflight shows whether it can be imported.
             report(
                 .warning, nil,
                 "sglang was not found\(place), and the engine is sglang",

@@ -1,13 +1,17 @@
-// Translates a profile for another version of SGLang:
-//  - A version older than the profile's `sglang` range is refused, because there are no translations to older versions.
-//  - A version within that range gets the profile as it is written, if the range has an end.
-//  - For all other versions, the rules of sglang.yaml up to that version apply.
-//  - A version that is newer than all known parsers also causes a warning. This is more useful than refusing every new
-//    release.
-// If there is no translation for an argument or its value, the whole translation is refused, because an engine must not
-// start with other settings than requested.
+// Translates a profile for the installed SGLang, by the rules of sglang.yaml.
+//  - For a release that glm-agent knows, the version chooses the rules. An argument without a translation is refused,
+//    because the parser of that release does not have it.
+//  - The version of any other build says little, so its parser chooses the rules. What it accepts stays as written.
+//  - If that parser cannot be asked, the version is the best guess. A guess refuses nothing.
 
 public import Base
+
+/// What decides which arguments an SGLang gets.
+public enum Dialect: Hashable, Sendable {
+    case version(Version)
+    /// Every flag of the installed parser, with its allowed values. A flag without any takes all values.
+    case parser([Argument])
+}
 
 /// One translated argument or variable.
 public struct Translation: JSONInlined, Hashable, Sendable {
@@ -26,16 +30,13 @@ public struct Translation: JSONInlined, Hashable, Sendable {
 
 /// Why a profile cannot be translated for a version.
 public enum DialectRefusal: Error, Codable, Hashable, Sendable, CustomStringConvertible {
-    case tooOld(profile: String, range: VersionRange, version: Version)
+
     case noTranslation(flag: String, program: String, why: String)
     case unknownValue(flag: String, value: String, program: String, known: [String])
     case keyWithTokenizerWorkers
 
     public var description: String {
         switch self {
-        case .tooOld(let profile, let range, let version):
-            "\(profile) is for SGLang \(range), but \(version) is older, and glm-agent cannot "
-                + "translate to older versions; install a newer SGLang, or write a profile for this one"
         case .noTranslation(let flag, let program, let why):
             "\(program) has no replacement for \(flag): \(why); "
                 + "remove it from the profile, or install an older SGLang"
@@ -58,36 +59,52 @@ public struct TranslatedRole: Hashable, Sendable {
 
     /// Applies the rules of several versions, which are sorted oldest first. The newest rule for an argument applies.
     /// The versions after that rule translate its result again.
-    func translated(by versions: [[DialectRule]], for program: String) throws(DialectRefusal)
-        -> Self
-    {
-        var translations: [Translation] = []
-        func translate(_ old: Argument, from first: Int) throws(DialectRefusal) -> [Argument] {
+    /// - Parameters:
+    ///   - mayRefuse: if it is false, an argument without a translation stays as it is.
+    ///   - parser: if it is known, a rule applies only where the parser needs it and accepts its result.
+    func translated(
+        by versions: [[DialectRule]], for program: String, mayRefuse: Bool = true,
+        parser: [Argument]? = nil
+    ) throws(DialectRefusal) -> Self {
+        func translate(_ old: Argument, from first: Int) throws(DialectRefusal) -> Self {
             for index in versions.indices.dropFirst(first).reversed() {
-                let rule = versions[index].first { $0.applies(to: old, among: arguments) }
+                let rule = versions[index].first {
+                    $0.applies(to: old, among: arguments) && $0.isNeeded(for: old, by: parser)
+                }
                 guard let rule else { continue }
-                let words = try rule.words(for: old, in: program)
+                let words: [String]
+                do { words = try rule.words(for: old, in: program) } catch {
+                    if mayRefuse { throw error }
+                    continue
+                }
                 let text = words.isEmpty ? nil : words.joined(separator: " ")
-                translations.append(
+                var result = Self(translations: [
                     Translation(
-                        flag: old.flag, action: rule.action, replacement: text, why: rule.why))
-                guard let name = words.first else { return [] }
-                let isVariable = !name.hasPrefix("--")
-                let new = isVariable ? [Argument(name, Array(words[1...]))] : Argument.list(words)
-                var result: [Argument] = []
-                for argument in new { result += try translate(argument, from: index + 1) }
-                return result
+                        flag: old.flag, action: rule.action, replacement: text, why: rule.why)
+                ])
+                let variable = words.first.flatMap {
+                    $0.hasPrefix("--") ? nil : [Argument($0, Array(words[1...]))]
+                }
+                for new in variable ?? Argument.list(words) {
+                    result.add(try translate(new, from: index + 1))
+                }
+                if result.arguments.allSatisfy({ parser?.accepts($0) ?? true }) { return result }
             }
-            return [old]
+            return Self(arguments: [old])
         }
-        var result = TranslatedRole()
+        var result = Self()
         for variable in environment {
-            result.environment += try translate(Argument(variable.name, [variable.value]), from: 0)
-                .map { NamedValue($0.flag, $0.text) }
+            let new = try translate(Argument(variable.name, [variable.value]), from: 0)
+            result.environment += new.arguments.map { NamedValue($0.flag, $0.text) }
+            result.translations += new.translations
         }
-        for argument in arguments { result.arguments += try translate(argument, from: 0) }
-        result.translations = translations
+        for argument in arguments { result.add(try translate(argument, from: 0)) }
         return result
+    }
+
+    private mutating func add(_ other: Self) {
+        arguments += other.arguments
+        translations += other.translations
     }
 }
 
@@ -95,6 +112,9 @@ extension Version {
     /// The newest SGLang whose parser was compared with the rules.
     public static let newestDialect = CommandGrammar.engines[CommandGrammar.engines.count - 1]
         .version
+
+    /// Whether the version alone tells which arguments this SGLang accepts.
+    public var isKnownSGLang: Bool { isRelease && self <= .newestDialect }
 }
 
 extension Profile {
@@ -107,12 +127,24 @@ extension Profile {
     public func translated(
         _ role: RoleProfile, for version: Version, by table: SGLang = .known
     ) throws(DialectRefusal) -> TranslatedRole {
-        if let range = sglang, range.isAbove(version) {
-            throw .tooOld(profile: name, range: range, version: version)
-        }
         if refusesKey(of: role, in: version) { throw .keyWithTokenizerWorkers }
-        let rules = releases(upTo: version, in: table).map(\.rules)
-        return try untranslated(role).translated(by: rules, for: "SGLang \(version)")
+        return try untranslated(role).translated(
+            by: releases(upTo: version, in: table).map(\.rules), for: "SGLang \(version)",
+            mayRefuse: version.isKnownSGLang)
+    }
+
+    /// The environment and arguments of a role in a dialect. Without one, they stay as they are written.
+    public func translated(_ role: RoleProfile, into dialect: Dialect?) throws(DialectRefusal)
+        -> TranslatedRole
+    {
+        switch dialect {
+        case nil: untranslated(role)
+        case .version(let version): try translated(role, for: version)
+        case .parser(let parser):
+            try untranslated(role).translated(
+                by: SGLang.known.releases.map(\.rules), for: "SGLang", mayRefuse: false,
+                parser: parser)
+        }
     }
 
     /// Whether that SGLang cannot start with the role's `--api-key`. Without a version, the profile's range decides.
@@ -122,7 +154,7 @@ extension Profile {
             arguments.number(["--tokenizer-worker-num"]) ?? 1 > 1,
             let fixed = Version("1.0.dev0")
         else { return false }
-        return version.map { $0 < fixed } ?? sglang.map {
+        return version.map { $0.isKnownSGLang && $0 < fixed } ?? sglang.map {
             !$0.contains(fixed) && !$0.isAbove(fixed)
         } ?? false
     }
@@ -147,9 +179,10 @@ extension Profile {
         return profile
     }
 
-    /// The versions whose changes apply to this profile.
+    /// The versions whose changes apply to this profile. There is no translation to older versions.
     private func releases(upTo version: Version, in table: SGLang) -> [SGLang.Release] {
-        isWritten(for: version) ? [] : table.releases.filter { $0.version <= version }
+        isWritten(for: version) || sglang?.isAbove(version) == true
+            ? [] : table.releases.filter { $0.version <= version }
     }
 
     /// A range without an end says nothing about the versions that came after the profile.
@@ -160,6 +193,15 @@ extension Profile {
 
     /// A warning if the translation for that version may be incomplete. Nil if it is reliable.
     public func dialectWarning(for version: Version) -> String? {
+        guard version.isTagged else {
+            return
+                "\(version) names no release of SGLang: the commands are shown as the profile has "
+                + "them, and each node chooses its arguments by what the installed parser accepts"
+        }
+        if let sglang, sglang.isAbove(version) {
+            return "\(name) is for SGLang \(sglang), and \(version) is older: it gets the commands "
+                + "as the profile has them"
+        }
         guard version > .newestDialect, !isWritten(for: version) else { return nil }
         return "SGLang \(version) is newer than \(Version.newestDialect), the newest version whose "
             + "parser glm-agent knows: the translation may be incomplete"

@@ -59,6 +59,14 @@ struct DialectRule {
         return condition?.contains(argument.text) ?? true
     }
 
+    /// Whether a parser lacks what this rule replaces. An argument with a companion changes when the companion does.
+    /// A parser says nothing about variables.
+    func isNeeded(for argument: Argument, by parser: [Argument]?) -> Bool {
+        guard let parser else { return true }
+        return argument.flag.hasPrefix("--")
+            && !parser.accepts(companion.map { Argument($0, []) } ?? argument)
+    }
+
     /// The words that replace an argument.
     func words(for argument: Argument, in program: String) throws(DialectRefusal) -> [String] {
         if action == .refused {
@@ -71,5 +79,14 @@ struct DialectRule {
         }
         let signs = ["*": values?[argument.text] ?? argument.values, "=": [argument.flag]]
         return replacement.flatMap { signs[$0] ?? [$0] }
+    }
+}
+
+extension [Argument] {
+    /// Whether the flags of a parser include an argument. The beginning of a name does not count: a removed flag can
+    /// be the beginning of a flag with another meaning.
+    func accepts(_ argument: Argument) -> Bool {
+        guard let allowed = named([argument.flag])?.values else { return false }
+        return allowed.isEmpty || argument.values.allSatisfy(allowed.contains)
     }
 }

@@ -18,8 +18,19 @@ public struct MemFabric: Hashable, Sendable {
     public static let rehearsalVariable = "GLM_REHEARSAL_MEMFABRIC"
 
     /// The behaviour of a version. An unknown version counts as the oldest one, whose restart rule is always safe.
+    /// Nothing shows that a later version has kept the limit of the newest known one, so it gets no limit.
     public static func behaviour(of version: Version?) -> MemFabric {
-        version.flatMap { version in known.last { $0.since <= version } } ?? known[0]
+        guard let version, let last = known.last(where: { $0.since <= version }) else {
+            return known[0]
+        }
+        return MemFabric(
+            since: last.since, sharesStore: last.sharesStore, oldestSGLang: last.oldestSGLang,
+            decodeRankLimit: isKnown(version) ? last.decodeRankLimit : nil)
+    }
+
+    /// Whether a version is among those whose wheels were tried.
+    public static func isKnown(_ version: Version) -> Bool {
+        (known[0].since...known[known.count - 1].since).contains(version)
     }
 
     /// The version that the rehearsal engine imitates if its variable has this value.

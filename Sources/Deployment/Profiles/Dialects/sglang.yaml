@@ -50,8 +50,10 @@ versions:
   0.5.13:
     changes:
       - {removed: --enable-piecewise-cuda-graph, why: a deprecated argument without effect in 0.5.12; 0.5.14 does not know it}
-      - {refused: --record-nolora-graph --no-record-nolora-graph, why: 0.5.14 does not know it and has nothing like it}
       - {removed: --hybrid-kvcache-ratio, why: a deprecated argument without effect in 0.5.12; 0.5.14 does not know it}
+  0.5.14:
+    changes:
+      - {refused: --record-nolora-graph --no-record-nolora-graph, why: 0.5.14 does not know it and has nothing like it}
       - {refused: --enable-nan-detection, why: "0.5.14 does not know it, and 0.5.23 has no variable for it either"}
       - {refused: --custom-sigquit-handler, why: 0.5.14 does not know it and has nothing like it}
       - {refused: --debug-tensor-dump-inject, why: 0.5.14 does not know it and has nothing like it}
@@ -103,7 +105,7 @@ versions:
       - {renamed: --stream-output, to: --incremental-streaming-output *}
       - {refused: --enable-expert-distribution-metrics, why: deprecated by 0.5.19 and removed by 0.5.20}
       - removed: SGLANG_ENABLE_SPEC_V2
-        values: {"1": "", "true": "", "True": ""}
+        if: 1 true True
         why: "on by default since 0.5.12, and later versions cannot turn it off; up to 0.5.20, they warn about the variable; since 0.5.21, they ignore it"
   0.5.21:
     changes:

@@ -30,6 +30,17 @@ struct StandInPython {
     /// The arguments of the last preflight.
     var preflightWords: [String] { words(of: "preflight") }
 
+    /// Lets its SGLang have this version, and a parser with these flags. Without flags, the parser cannot be asked.
+    func installSGLang(_ version: String, flags: [String]) throws {
+        let members = flags.map { "\"\($0)\": []" }.joined(separator: ", ")
+        let answer = flags.isEmpty ? "" : "glm-preflight {\(members)}\n"
+        try Files.replace("\(directory)/flags", with: Array(answer.utf8))
+        try Files.replace("\(directory)/version", with: Array("\(version)\n".utf8))
+    }
+
+    /// The arguments of the last engine.
+    var engineWords: [String] { words(of: "engine") }
+
     func installMemFabric(_ version: String) throws {
         try Files.replace("\(directory)/wheels", with: Array("memfabric-hybrid \(version)\n".utf8))
     }
@@ -90,11 +101,12 @@ struct StandInPython {
         case "$1 $2" in
         "-c "*sglang_router*) if [ -e "$here/sglang_router" ]; then exec echo sglang_router.launch_router; fi
             PATH=$here exec /usr/bin/python3 "$@" ;;
+        "-c "*option_strings*) exec cat "$here/flags" ;;
         "-c "*glm-preflight*)
             echo "glm-preflight [$(cat "$here/refusal" 2>/dev/null)]"
             printf '%s\\n' "$@" "HCCL_BUFFSIZE=${HCCL_BUFFSIZE:-}" > "$here/preflight"
             exit 0 ;;
-        "-c "*) echo 0.5.12 ; cat "$here/wheels" 2>/dev/null ; exit 0 ;;
+        "-c "*) cat "$here/version" 2>/dev/null || echo 0.5.12 ; cat "$here/wheels" 2>/dev/null ; exit 0 ;;
         "-m sglang.bench_serving")
             printf '%s\\n' "$@" > "$here/arguments"
             echo "Starting benchmark"
@@ -104,6 +116,7 @@ struct StandInPython {
             done
             exit 0 ;;
         "-m sglang.launch_server")
+            printf '%s\\n' "$@" > "$here/engine.$$" && mv "$here/engine.$$" "$here/engine"
             if [ -e "$here/endless-load-$GLM_AGENT_GENERATION" ]; then export GLM_REHEARSAL_LOAD_SECONDS=1000; fi ;;
         "-m sglang_router.launch_router") echo "the router of the stand-in" ;;
         esac

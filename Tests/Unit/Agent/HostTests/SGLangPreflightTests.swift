@@ -69,10 +69,8 @@ import Testing
         #expect(broken.first?.text.hasSuffix("ImportError: libascendcl.so: cannot open") == true)
     }
 
-    @Test func `an interpreter that crashes or is missing is reported`() throws {
-        let dead = try #require(
-            try answer(command(), package: "import os; os.abort()")?.value)
-        #expect(dead.first?.text.hasPrefix("python3 ") == true)
+    @Test func `a missing interpreter is a fault, but a crash proves nothing`() throws {
+        #expect(try answer(command(), package: "import os; os.abort()")?.gap?.kind == .unreadable)
         let missing = try #require(
             try answer(["/no/such/python", "-m", "sglang.launch_server"])?.value)
         #expect(missing.first?.text.contains("code 127") == true)
@@ -111,12 +109,23 @@ import Testing
             (loaders, "--model-path / --trust-remote-code --skip-tokenizer-init", []),
             (loaders, "--model-path org/on-a-hub", []),
             ([:], "--model-path /", [.skipped]),
+            (
+                ["sglang/srt/hf_transformers.py": "def get_config(): pass"], "--model-path /",
+                [.skipped]
+            ),
+            (["torch.py": "", "torch_npu.py": ""], "", [.skipped]),
         ] as [([String: String], String, [SoftwareFault.Step]?)])
     func `the step that fails is named, and no die is opened`(
         files: [String: String], words: String, steps: [SoftwareFault.Step]?
     ) throws {
         let argv = command() + words.split(separator: " ").map(String.init)
         #expect(try #require(try answer(argv, files: files)).value?.map(\.step) == steps)
+    }
+
+    @Test func `an SGLang whose parser has moved is not rejected`() throws {
+        #expect(try answer(command(), package: "")?.value?.map(\.step) == [.skipped])
+        let moved = try answer(command(), package: nil, files: ["sglang/__init__.py": ""])
+        #expect(moved?.value?.map(\.step) == [.skipped])
     }
 
     @Test func `a preflight that takes too long reports a timeout`() throws {

@@ -296,12 +296,12 @@ extension Sample {
             .request(RequestID(7), .examine(.facts(launchOf: GroupName("decode-0"))))),
         Sample(
             "request for a preflight",
-            .request(RequestID(7), .examine(.preflight(launchOf: nil, sglang: nil)))),
+            .request(RequestID(7), .examine(.preflight(launchOf: nil)))),
         Sample(
             "request for a preflight of a group",
             .request(
                 RequestID(7),
-                .examine(.preflight(launchOf: GroupName("decode-0"), sglang: Version("0.5.20"))))),
+                .examine(.preflight(launchOf: GroupName("decode-0"))))),
         Sample(
             "request for the software of a group",
             .request(

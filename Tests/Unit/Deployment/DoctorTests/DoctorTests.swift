@@ -117,7 +117,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         NodeFault(
             .versions, .risk, "inventory.software.python",
             [["name": "torch_npu", "version": "1"]],
-            "sglang: not found, while most have 1.0"),
+            "torch: not found, while most have 1.0"),
         NodeFault(.dies, .risk, "inventory.dies.5.health", "Alarm", "health is Alarm", dies: [5]),
         NodeFault(.dies, .warning, "inventory.dies.5.health", "Warning", "is Warning", dies: [5]),
         NodeFault(.dies, .unknown, "inventory.dies.5.health", "UNKNOWN", "UNKNOWN", dies: [5]),
@@ -410,9 +410,9 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
     }
 
     @Test(arguments: [
-        ("sglang", Severity.error), ("rehearsal", .unknown), ("command", .unknown),
+        ("sglang", Severity.warning), ("rehearsal", .unknown), ("command", .unknown),
     ])
-    func `a missing SGLang is an error only if the deployment uses it`(
+    func `a missing SGLang is a warning only if the deployment uses it`(
         engine: String, severity: Severity
     ) throws {
         let packages = "inventory.software.python".split(separator: ".")[...]

@@ -87,6 +87,17 @@ import Testing
         }
     }
 
+    @Test(arguments: ProfileCatalog.names)
+    func `a build without a release tag gets the profile as it is written`(name: String) throws {
+        let profile = try ProfileCatalog.profile(named: name)
+        let count = profile.groupShapes.map(\.nodes).reduce(0, +)
+        let untagged = try RenderedPlan(
+            profile: profile, modelPath: "/weights", plan: try plan(profile, nodes(count + 1)),
+            sglang: Version("0.0.0.dev7+gabc1234"), interface: { "eth-\($0)" })
+        #expect(try untagged.scripts == rendered(name).scripts)
+        #expect(untagged.warnings.first?.contains("names no release") == true)
+    }
+
     @Test func `each deviation shows the value that is in the script`() throws {
         let rendered = try rendered("glm-5.1-w4a8-2p1d-48p-in128k-out1k-prefix90-50ms")
         let shown = Dictionary(

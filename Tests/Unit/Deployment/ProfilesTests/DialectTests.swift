@@ -70,12 +70,11 @@ import Testing
         #expect(try words(old, "0.5.22") == "--attn-dp-size 1")
     }
 
-    @Test func `a variable without effect is left out, but another value of it is refused`() throws
-    {
+    @Test func `a variable without effect is left out, and another value of it stays`() throws {
         let on = try profile("{}", environment: "{SGLANG_ENABLE_SPEC_V2: 1, OTHER: 1}")
         #expect(try translated(on, "0.5.23").environment == [NamedValue("OTHER", "1")])
         let off = try profile("{}", environment: "{SGLANG_ENABLE_SPEC_V2: 0}")
-        #expect(throws: DialectRefusal.self) { try translated(off, "0.5.23") }
+        #expect(try translated(off, "0.5.23").environment["SGLANG_ENABLE_SPEC_V2"] == "0")
     }
 
     @Test func `an argument without a translation is refused with the reason`() throws {
@@ -88,11 +87,12 @@ import Testing
         }
     }
 
-    @Test func `a version below the profile's range is refused, and a newer one causes a warning`()
+    @Test func `a version below the profile's range or above the known ones causes only a warning`()
         throws
     {
         let one = try profile("{}")
-        #expect(throws: DialectRefusal.self) { try translated(one, "0.5.8") }
+        #expect(try translated(one, "0.5.8").translations == [])
+        #expect(one.dialectWarning(for: Version(known: "0.5.8"))?.contains("is older") == true)
         #expect(try translated(one, "99").translations == [])
         #expect(one.dialectWarning(for: try #require(Version("99"))) != nil)
         #expect(one.dialectWarning(for: try #require(Version("0.5.23"))) == nil)
@@ -100,7 +100,7 @@ import Testing
         #expect(open.dialectWarning(for: Version(known: "99")) != nil)
         let own = try profile("{}", sglang: ">=99 <10000")
         #expect(own.dialectWarning(for: try #require(Version("99"))) == nil)
-        #expect(throws: DialectRefusal.self) { try translated(own, "0.5.23") }
+        #expect(own.dialectWarning(for: Version(known: "0.5.23")) != nil)
     }
 
     @Test(arguments: [
@@ -122,6 +122,78 @@ import Testing
     @Test func `a version within the range of a profile is not translated`() throws {
         let own = try profile("{--disable-cuda-graph: true}", sglang: ">=0.5.14 <0.5.24")
         #expect(try translated(own, "0.5.23").translations == [])
+    }
+
+    @Test(arguments: ["0.0.0.dev0", "0.1.dev9+gabc", "0.5.24.dev3", "0.5.21+npu", "7.0"])
+    func `a version that is no known release refuses nothing`(version: String) throws {
+        let arguments = "{--torchao-config: a, --api-key: k, --tokenizer-worker-num: 2}"
+        #expect(try words(arguments, version).contains("--torchao-config a"))
+    }
+
+    @Test(arguments: [
+        ("--cuda-graph-bs --cuda-graph-bs-decode", "{--cuda-graph-bs: 8}", "--cuda-graph-bs 8"),
+        ("--cuda-graph-bs-decode", "{--cuda-graph-bs: 8}", "--cuda-graph-bs-decode 8"),
+        (
+            "--other", "{--cuda-graph-bs: 8, --torchao-config: a}",
+            "--cuda-graph-bs 8 --torchao-config a"
+        ),
+        (
+            "--dp-size --attn-dp-size --enable-dp-attention",
+            "{--dp: 1, --enable-dp-attention: true}", "--dp 1 --enable-dp-attention"
+        ),
+        (
+            "--dp-size --attn-dp-size --enable-dp-attention-more",
+            "{--dp-size: 1, --enable-dp-attention: true}", "--attn-dp-size 1"
+        ),
+        (
+            "--cuda-graph-backend-decode --cuda-graph-backend-prefill",
+            "{--disable-cuda-graph: true}",
+            "--cuda-graph-backend-decode disabled --cuda-graph-backend-prefill disabled"
+        ),
+        ("--tool-call-parser glm glm45", "{--tool-call-parser: glm45}", "--tool-call-parser glm45"),
+        ("--tool-call-parser glm", "{--tool-call-parser: glm45}", "--tool-call-parser glm"),
+    ])
+    func `only an argument that the installed parser lacks is translated`(
+        parser: String, old: String, new: String
+    ) throws {
+        let one = try profile(old)
+        let role = try one.translated(one.roles[0], into: .parser(Argument.list(parser.words)))
+        #expect(role.arguments == Argument.list(new.words))
+    }
+
+    @Test(arguments: ProfileCatalog.names)
+    func `each recorded parser accepts a published profile in its dialect`(name: String) throws {
+        let profile = try ProfileCatalog.profile(named: name)
+        for grammar in CommandGrammar.engines where profile.sglang?.isAbove(grammar.version) != true
+        {
+            let flags = grammar.arguments.flatMap { row in
+                row.names.map { Argument($0, row.values) }
+            }
+            for role in profile.roles {
+                let new = try profile.translated(role, into: .parser(flags)).arguments
+                #expect(new.compactMap { grammar.refusal(of: $0.flag) } == [], "\(grammar.version)")
+                #expect(new.usesDPAttention == profile.arguments(of: role).usesDPAttention)
+            }
+        }
+    }
+
+    @Test func `the next recorded parser lacks every argument that a release refuses`() throws {
+        for release in SGLang.known.releases {
+            let grammar = try #require(
+                CommandGrammar.engines.first { $0.version >= release.version })
+            for rule in release.rules where rule.action == .refused {
+                for known in grammar.arguments
+                where known.names.contains(where: rule.names.contains) {
+                    let values = try #require(rule.condition, "\(known.names)")
+                    #expect(!known.values.isEmpty && !values.contains(where: known.values.contains))
+                }
+            }
+        }
+    }
+
+    @Test func `a MemFabric that is newer than the known ones has no limit of decode ranks`() {
+        #expect(MemFabric.behaviour(of: Version("1.3.0")).decodeRankLimit == 64)
+        #expect(MemFabric.behaviour(of: Version("9.0")).decodeRankLimit == nil)
     }
 
     @Test func `a new version needs only new data`() throws {
