@@ -134,8 +134,8 @@ model_path: /data/glm-5.1-w4a8
 # control_socket: /run/glm-agent/agent.sock
 
 # The checks of the doctor before a group with SGLang starts. With check, the group waits while there is an
-# error, and status shows the error. With off, no node is checked. To accept a harmless error, for
-# example the Alarm of a die that works, write {accept: [{check: 8, node: node-4, die: 5}]}. Before your own
+# error, and status shows the error. With off, no node is checked. To accept an error, for
+# example the fault code of a die that works, write {accept: [{check: 8, node: node-4, die: 5}]}. Before your own
 # command, there are no checks, unless you write {always: true}. Use this if your command
 # runs SGLang on the dies of these nodes.
 # launch_gate: check

@@ -75,7 +75,7 @@ extension LedgerEvent {
             case .ready(let group, let generation, let load, let restart):
                 .ready(group, generation, load: load, restart: restart?.withoutEngineText)
             case .deployed, .rolloutAtOnce, .fellBack, .retried, .admitted, .withdrawn, .reinstated,
-                .planned, .adopted,
+                .planned, .adopted, .impaired,
                 .settled, .wanted, .restarted, .elected, .joined, .lost, .cordoned, .added,
                 .removed, .voterSet, .recovered, .invited, .uninvited, .identified, .revoked,
                 .ordered, .notServing, .reduced, .serving, .restored:

@@ -70,7 +70,8 @@ extension ClusterSimulation {
     static let stableView = Duration.seconds(5)
     /// Longer than `stableView`, as in the default settings.
     static let probeLimit = Duration.seconds(8)
-    static let loadLimit = Duration.seconds(12)
+    /// How long a load may show no progress.
+    static let loadLimit = Duration.seconds(21)
     /// No engine takes longer to load.
     static let longestLoad = Duration.seconds(3)
     /// No engine that does not hang takes longer to stop.

@@ -21,6 +21,8 @@ extension Invariants {
         self[Launch(instance)].endReason = reason
         switch reason {
         case .nodeLost, .failedAfterLoss: checkIsSilent(instance, hosts: hosts, at: now)
+        case .drained
+        where instance.nodes.contains(where: { hosts[indexOfNode[$0] ?? 0].defect != nil }): return
         default: break
         }
         guard !isJustified(instance, reason, state, at: now) else { return }
@@ -163,9 +165,11 @@ extension Invariants {
         }
     }
 
-    /// The simulated load limit is short. A load that is delayed for longer than this may exceed it.
+    /// The simulated load limit is short. A load that is delayed for longer than this may exceed it. A probe that
+    /// began before the end of the load, the pause and the next probe pass until the agent knows of that end.
     private static let loadSlack =
-        ClusterSimulation.loadLimit - ClusterSimulation.probeLimit - ClusterSimulation.longestLoad
+        ClusterSimulation.loadLimit - ClusterSimulation.probeLimit * 2 - .seconds(1)
+        - ClusterSimulation.longestLoad
 
     /// Whether a rank started late, for example because its devices were not free.
     private func hasLateRank(_ instance: Instance) -> Bool {

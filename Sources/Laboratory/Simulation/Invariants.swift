@@ -187,7 +187,7 @@ struct Invariants {
         }
         rosters.note(machine.state.roster, at: now)
         checkState(machine.state, hosts: hosts, at: now)
-        checkDeployment(machine.state, at: now)
+        checkDeployment(machine.state, hosts: hosts, at: now)
     }
 
     private mutating func noteService(_ state: ReplicatedState) {
@@ -257,7 +257,9 @@ struct Invariants {
 
     /// After the first one, a deployment may be committed only if an operator orders it, or as the fallback of one that
     /// does not fit.
-    private mutating func checkDeployment(_ state: ReplicatedState, at now: Instant) {
+    private mutating func checkDeployment(
+        _ state: ReplicatedState, hosts: [SimulatedHost], at now: Instant
+    ) {
         guard state.revision > revision, let deployment = state.deployment else { return }
         revision = state.revision
         if case .undo(_, let failed, _) = state.revisions.last?.author {
@@ -275,7 +277,7 @@ struct Invariants {
             isApplyOrdered = true
             let closed = maintenance.everClosed.compactMap { indexOfNode[$0] }
             let usable = members(of: state).count {
-                !closed.contains($0)
+                !closed.contains($0) && hosts[$0].defect == nil
                     && !disturbances.lasted(.zero, of: $0, within: Self.lateAgreement, at: now)
             }
             if usable >= wanted.profile.leastNodeCount, !hasFailedRepeatedly {

@@ -57,20 +57,24 @@ struct GateReconciler: Sendable {
         let planned = cluster.state.plan?.groups ?? []
         gates = gates.filter { name, _ in planned.contains { $0.name == name } }
         for group in planned {
+            // A move that waits for consent may wait for days.
+            let isMoving =
+                decision.held?[group.name] != .interruption
+                && !cluster.state.newcomers(to: group).isEmpty
             examine(
-                group, isLaunchNear: decision.waits[group.name]?.isLaunchNear ?? false, cluster,
+                group, expires: decision.waits[group.name]?.isLaunchNear ?? false || isMoving,
+                cluster,
                 conditions: conditions, steps: &steps, using: &generator)
         }
     }
 
     /// Starts an examination of a group's nodes if its result is needed and the last one is old.
     private mutating func examine(
-        _ group: Assignment, isLaunchNear: Bool, _ cluster: ClusterKnowledge,
+        _ group: Assignment, expires: Bool, _ cluster: ClusterKnowledge,
         conditions: Conditions, steps: inout StepQueue,
         using generator: inout SeededGenerator
     ) {
         let rules = GateRules(cluster: cluster)
-        let expires = isLaunchNear || !cluster.state.newcomers(to: group).isEmpty
         guard expires || cluster.state.isSuccessor(group), var scope = rules.scope(of: group) else {
             // The findings about a change that was taken back mean nothing.
             if gates[group.name]?.subject.isRunning == true { gates[group.name] = nil }

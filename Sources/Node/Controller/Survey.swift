@@ -7,6 +7,7 @@ import ClusterState
 import Doctor
 import Planning
 import Profiles
+import Supervision
 import WireProtocol
 
 /// Judges inventories, and keeps the findings until one of them changes.
@@ -28,17 +29,22 @@ struct Survey: Sendable {
         let state = cluster.state
         let engines = state.plan?.groups.filter(\.role.isEngine) ?? []
         let busy = Set(engines.flatMap(\.nodes))
+        // A planned node keeps its taint only as long as the finding, also while its group waits.
         let spares = cluster.view.contacts.members.map(\.node).filter {
-            !busy.contains($0) && !state.runsEngine(on: $0)
+            !state.runsEngine(on: $0) && (!busy.contains($0) || state.impairment(of: $0) != nil)
         }
         guard let engine = engines.first else { return }
         if GateRules(cluster: cluster).scope(of: engine)?.examinesHosts ?? false {
-            let reference = judgeGroups(cluster, into: &seen)
-            for spare in spares where !reference.isEmpty {
-                guard let findings = findings(of: reference + [spare], cluster) else { continue }
-                seen.impairments[spare] = .some(
-                    impairment(
-                        of: spare, findings.against(spare, among: reference + [spare]), cluster))
+            let sound = (judgeGroups(cluster, into: &seen) + engines.flatMap(\.nodes)).uniqued
+                .filter { cluster.examinations[$0] != nil && !spares.contains($0) }
+            func pod(_ node: NodeID) -> Int? {
+                cluster.examinations[node]?.inventory.place?.superPodID
+            }
+            let references = Dictionary(grouping: sound, by: pod)
+            for spare in spares where !sound.isEmpty {
+                // Two nodes outvote the spare.
+                let nodes = (references[pod(spare)] ?? []).prefix(2) + [spare]
+                judge(spare, among: Array(nodes), cluster, into: &seen)
             }
         } else {
             for taint in state.taints
@@ -53,7 +59,7 @@ struct Survey: Sendable {
         }
     }
 
-    /// - Returns: the nodes of the largest group that serves.
+    /// - Returns: the nodes of the groups that serve.
     private mutating func judgeGroups(_ cluster: ClusterKnowledge, into seen: inout Observations)
         -> [NodeID]
     {
@@ -61,18 +67,14 @@ struct Survey: Sendable {
         var reference: [NodeID] = []
         for instance in state.instances where instance.role.isEngine && instance.takesTraffic {
             guard let findings = findings(of: instance.nodes, cluster) else { continue }
-            if instance.nodes.count > reference.count { reference = instance.nodes }
-            for node in instance.nodes {
-                seen.impairments[node] = .some(
-                    impairment(of: node, findings.against(node, among: instance.nodes), cluster))
+            reference += instance.nodes
+            for node in instance.nodes { judge(node, among: instance.nodes, cluster, into: &seen) }
+            let isSinceLaunch = instance.nodes.allSatisfy { node in
+                guard let launch = instance.launchedAt else { return true }
+                return cluster.inventories[node].map { $0.time >= launch } ?? false
             }
             guard instance.isCurrent, instance.revision == state.revision,
-                seen[instance].answers == .yes,
-                instance.nodes.allSatisfy({
-                    cluster.inventories[$0]?.time ?? cluster.wall >= instance.launchedAt
-                        ?? cluster.wall
-                })
-                    || instance.launchedAt == nil
+                seen[instance].answers == .yes, isSinceLaunch
             else { continue }
             seen.groups[instance.name]?.errorsWhileServing = findings.filter {
                 $0.effect == .blocks
@@ -82,12 +84,21 @@ struct Survey: Sendable {
         return reference
     }
 
-    private func impairment(of node: NodeID, _ findings: [GateFinding], _ cluster: ClusterKnowledge)
-        -> Impairment?
-    {
-        Impairment(
-            findings, dies: cluster.examinations[node]?.inventory.dies.value ?? [],
-            isSpare: !cluster.state.runsEngine(on: node))
+    private mutating func judge(
+        _ node: NodeID, among nodes: [NodeID], _ cluster: ClusterKnowledge,
+        into seen: inout Observations
+    ) {
+        guard let findings = findings(of: nodes, cluster) else { return }
+        let dies = cluster.examinations[node]?.inventory.dies.value
+        // npu-smi often fails on a broken chip. That does not show that the fault is over.
+        let isUnread = dies?.contains { $0.health != .ok && $0.errorCodes.value == nil } ?? true
+        if isUnread, [.passingFault, .fault].contains(cluster.state.impairment(of: node)?.level) {
+            return
+        }
+        seen.impairments[node] = .some(
+            Impairment(
+                findings.against(node, among: nodes), dies: dies ?? [],
+                isSpare: !cluster.state.runsEngine(on: node)))
     }
 
     /// The findings for a group of these nodes. Nil unless each has sent an inventory for the agreed weights.
@@ -105,7 +116,7 @@ struct Survey: Sendable {
             nodes: nodes, times: nodes.compactMap { cluster.inventories[$0]?.time },
             revision: cluster.state.revision)
         known[subject] =
-            former[subject]
+            known[subject] ?? former[subject]
             ?? DoctorReport(of: ClusterExamination(nodes: examined, isOneGroup: true))
             .gate(accepting: GateRules(cluster: cluster).accepted).filter { $0.effect != .unknown }
         return known[subject]

@@ -1,5 +1,6 @@
 // The leader sends its view of the cluster to every node: after each change, and once in each report interval.
 
+import Consensus
 import Base
 import ClusterState
 import Planning

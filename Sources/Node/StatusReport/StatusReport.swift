@@ -1,6 +1,7 @@
 // The answer to `status`, from any node. It combines the agreed state as this node knows it, the leader's last view,
 // and this node's own shards.
 
+import Doctor
 import Ascend
 import Base
 import ClusterState

@@ -47,7 +47,8 @@ extension EndToEnd {
                     let found = findings.filter { $0["check"]?.integerValue == fault.check }
                     #expect(
                         found.contains { finding in
-                            finding["severity"]?.stringValue == "error"
+                            finding["severity"]?.stringValue
+                                == (fault.check == 5 ? "risk" : "error")
                                 && finding["node"]?.stringValue == "node-\(index + 1)"
                                 && finding["dies"] == .array(fault.dies.map { .integer($0) })
                                 && (finding["evidence"]?.stringValue ?? "").contains(fault.says)
@@ -201,7 +202,7 @@ extension EndToEnd {
                 try cluster.wait(for: "the gate to close") {
                     let gate = $0.json.elements("groups").flatMap { $0.elements("gate") }
                     let blocking = gate.filter { $0.text("effect") == "blocks" }
-                    return blocking.contains { $0.text("evidence").contains("ret is -8005") }
+                    return gate.contains { $0.text("evidence").contains("ret is -8005") }
                         && blocking.contains { $0.text("evidence").contains("process 4711") }
                 }
                 cluster.pause(.seconds(3))
@@ -211,7 +212,7 @@ extension EndToEnd {
                 #expect(status.group("mixed-0")?.generation == 0, "nothing is launched")
                 #expect(cluster.nodes.flatMap { cluster.shards(on: $0) }.isEmpty)
                 let (code, document) = try doctorReport(cluster, cluster.nodes[0])
-                #expect(code == 3 && document["checks"]?[8]?["state"] == "error")
+                #expect(code == 3 && document["checks"]?[8]?["state"] == "risk")
                 try hosts[1].set(["npu_smi": "ok", "processes": ""])
                 try cluster.wait(for: "the first launch") {
                     ($0.group("mixed-0")?.generation ?? 0) > 0
@@ -252,7 +253,7 @@ extension EndToEnd {
                         $0.hasPrefix("accepted by launch_gate: die 5 health is Alarm")
                     }, "\(status.notes)")
                 let shown = try cluster.ask(cluster.nodes[1], ["status"]).output
-                #expect(shown.contains("check 7: node-1: CANN: "), "\(shown)")
+                #expect(shown.contains("check 7: node-1, node-2: CANN: "), "\(shown)")
                 try hosts[1].set(["cann": "8.5.1"])
                 try cluster.wait(for: "the first launch") {
                     ($0.group("mixed-0")?.generation ?? 0) > 0

@@ -63,7 +63,8 @@ extension EndToEnd {
             let directory = try TestCluster.makeDirectory()
             defer { try? Files.removeTree(directory) }
             let python = try StandInPython(in: "\(directory)/python")
-            try python.installSGLang(version, flags: flags)
+            let kept = flags.isEmpty ? [] : ["--dp-size", "--enable-dp-attention"]
+            try python.installSGLang(version, flags: flags + kept)
             var settings = ClusterSettings()
             settings.topology = .mixed
             settings.engine = "sglang"

@@ -167,7 +167,7 @@ import Testing
         let process = try #require(cluster.processes(of: "prefill-0").first)
         let index = cluster.index(process.node)
         func isNoted() throws -> Bool {
-            try cluster.status(index).notes.contains { $0.contains("the transfer broke") }
+            try cluster.status(index).notes.contains { $0.text.contains("the transfer broke") }
         }
         cluster.pass(.seconds(2))
         let time = finding("exception", cluster, on: index).time

@@ -25,8 +25,11 @@ import WireProtocol
             round.next(after: [one: facts]).map(\.question) == [.reach(dials: [store], pings: [])])
         let dial = Dial(from: one, to: other, endpoint: store.endpoint, failure: "timed out")
         _ = round.next(after: [one: .document(of: Reachability(dials: [dial]))])
-        let blocking = round.examination.gate(accepting: []).filter { $0.effect == .blocks }
-        #expect(blocking.map(\.evidence) == ["cannot reach 10.0.0.1:24670 of b: timed out"])
+        let found = DoctorReport(of: round.examination).findings.filter {
+            $0.evidence.hasPrefix("cannot reach")
+        }
+        #expect(found.map(\.evidence) == ["cannot reach 10.0.0.1:24670 of b: timed out"])
+        #expect(found.map(\.severity) == [.warning], "the group may never use that port")
     }
 
     @Test(arguments: [

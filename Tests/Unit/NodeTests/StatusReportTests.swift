@@ -49,7 +49,8 @@ import WireProtocol
         #expect(report.connectionProblems == [.secretDiffers(from: [others[0]])])
         #expect(report.blockingConnectionProblems.isEmpty)
         #expect(
-            report.status.noteTexts.last?.hasPrefix("this node and node-2 have different") == true)
+            report.status.noteTexts.contains { $0.hasPrefix("this node and node-2 have different") }
+        )
         report.agent.rejectingSecret = others
         #expect(report.connectionProblems.isEmpty)
         #expect(report.status.reasons.first == ConnectionProblem.secretRejectedByAll.text)

@@ -60,6 +60,7 @@ extension Cluster {
         var cluster = try Cluster(shape, nodes: nodes) {
             $0.hasFallback = hasFallback
             $0.deployment.engine = .sglang
+            $0.memfabric = "1.3.0"
         }
         cluster.settle()
         try cluster.survey()
@@ -77,9 +78,8 @@ extension Cluster {
         shape: Shape, nodes: Int, hasFallback: Bool, prefill: String, decode: String
     ) throws {
         let cluster = try serving(shape, nodes: nodes, hasFallback: hasFallback)
-        #expect(
-            try cluster.cost(.prefill) == prefill && cluster.cost(.decode) == decode,
-            "\(try cluster.status(0).lossCosts)")
+        let costs = try [cluster.cost(.prefill), cluster.cost(.decode)]
+        #expect(costs == [prefill, decode])
         #expect(try cluster.indices.allSatisfy { try cluster.taints(of: $0).isEmpty })
     }
 
@@ -182,7 +182,23 @@ extension Cluster {
         }
     }
 
+    @Test func `a planned spare loses its taint when it is mended while nothing serves`() throws {
+        var cluster = try serving(nodes: 5)
+        try cluster.survey(4, otherHCCL)
+        cluster.simulation.crashHost(3)
+        cluster.pass(.seconds(20))
+        try cluster.survey(4, nil)
+        #expect(try !cluster.taints(of: 4).contains(.unfit))
+    }
+
     // MARK: - Chip faults
+
+    @Test func `a fault stays known while npu-smi fails`() throws {
+        var cluster = try serving(nodes: 4)
+        try cluster.survey(3, chipFault("80E18402"))
+        try cluster.survey(3) { $0.dies = .notAsked("npu-smi") }
+        #expect(try cluster.taints(of: 3) == [.fault])
+    }
 
     @Test(arguments: [
         ("A4025021", []), ("12345678", []), ("81078605", [ClusterStatus.Taint.Cause.risk]),

@@ -1,6 +1,7 @@
 // Publishes the inventory. The members get its digest by gossip, and the leader gets all of it. The dies are read every minute.
 // A whole inventory follows if they have changed, if the deployment has, and after a pause.
 
+import Planning
 import Ascend
 import Base
 import ClusterState

@@ -47,7 +47,9 @@ public struct LossCost: Codable, Hashable, Sendable {
     }
 
     private init(of node: NodeID, _ role: Role, keepsLeader: Bool, in cluster: SchedulerInput) {
-        let repair = Preview(losing: node, keepsLeader: keepsLeader, in: cluster)
+        var end = cluster.state
+        let repair = Preview(losing: node, keepsLeader: keepsLeader, in: cluster, end: &end)
+        let fallsBack = end.isFallback && end.revision != cluster.state.revision
         let isReduced = repair.final.contains { end in
             end.serving
                 < min(
@@ -57,7 +59,7 @@ public struct LossCost: Codable, Hashable, Sendable {
         self.role = role
         outcome =
             !repair.servesAtEnd
-            ? .outage : repair.fallsBack ? .fallback : isReduced ? .reduced : .full
+            ? .outage : fallsBack ? .fallback : isReduced ? .reduced : .full
         (loadsWithoutAnswer, loadSeconds) = (repair.loadsWithoutAnswer, repair.loadSeconds)
     }
 

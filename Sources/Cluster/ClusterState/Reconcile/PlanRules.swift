@@ -176,12 +176,12 @@ struct PlanRules: Rules {
             return state.hasServed(group.name) ? .unexplained : nil
         }
         // An error that the node has had as a spare will not pass by waiting.
-        let unfit = group.nodes.filter {
-            [.unfit, .fault].contains(state.impairment(of: $0)?.level)
+        let isKnown = found?.obstacles.contains { obstacle in
+            let level = obstacle.node.flatMap(state.impairment)?.level
+            return level == .unfit || level == .fault && obstacle.check == .dies
         }
         if found?.blamedFor.values.contains(where: { $0 >= timing.unresponsiveAfter }) ?? false
-            || found?.obstacles.contains(where: { unfit.map(Optional.some).contains($0.node) })
-                ?? false
+            || isKnown ?? false
         {
             return .faultyNode
         }

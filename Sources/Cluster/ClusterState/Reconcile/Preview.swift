@@ -47,8 +47,6 @@ public struct Preview: Codable, Hashable, Sendable {
     /// The groups that would keep running as they are, because the order cannot be completed for them.
     public private(set) var stuck: [GroupName] = []
 
-    private(set) var fallsBack = false
-
     /// The engine groups that load. A group that loads twice counts twice.
     public var loads: Int { steps.count { $0.kind == .load && $0.group.role?.isEngine == true } }
 
@@ -82,12 +80,15 @@ public struct Preview: Codable, Hashable, Sendable {
     }
 
     /// The course of the repair if a node is lost for good. Without a leader, nothing is repaired.
-    init(losing node: NodeID, keepsLeader: Bool, in cluster: SchedulerInput) {
+    init(
+        losing node: NodeID, keepsLeader: Bool, in cluster: SchedulerInput,
+        end: inout ReplicatedState
+    ) {
         var run = DryRun(cluster)
         (lowest, run.lost) = (run.capacity, node)
         if keepsLeader { complete(&run) }
         (final, servesAtEnd) = (run.capacity, run.answers)
-        fallsBack = run.state.isFallback && run.state.revision != cluster.state.revision
+        end = run.state
     }
 
     private mutating func complete(_ run: inout DryRun) {

@@ -64,13 +64,20 @@ struct TaintRules: Rules {
         for (node, seen) in seen.impairments.sorted(by: { $0.key < $1.key }) {
             let old = state.taints.first { $0.node == node && $0.impairment != nil }
             var found = seen
-            if found?.level == .passingFault, let old, old.impairment?.evidence == found?.evidence,
+            if found?.level == .passingFault, let old,
+                [.passingFault, .fault].contains(old.impairment?.level),
                 old.effect == .noExecute
                     || situation.hasPassed(Self.healingTime, stamp.time - old.since)
             {
                 found?.level = .fault
             }
             guard found != old?.impairment else { continue }
+            // The figures in the evidence may change with each inventory.
+            if let old, found?.level == old.impairment?.level,
+                !situation.hasPassed(Self.retention, stamp.time - old.since)
+            {
+                continue
+            }
             next.taints.removeAll { $0 == old }
             guard let found else { continue }
             next.taint(node, .impaired(found), at: stamp.time)

@@ -39,7 +39,7 @@ extension Checker {
                 && !(name == "firmware" && Common(known).isEqual)
             compare(
                 isRefused ? .error : isRisk ? .risk : .warning, name, isRefused ? known : values,
-                remedy: "install the version of the other nodes; driver and firmware must match")
+                remedy: "install the version of the other nodes")
             if !values.isEmpty, values.allSatisfy({ $0.value == Self.notInstalled }) {
                 missing.append(name)
             }

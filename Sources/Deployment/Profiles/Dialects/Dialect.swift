@@ -59,9 +59,8 @@ public struct TranslatedRole: Hashable, Sendable {
 
     /// Applies the rules of several versions, which are sorted oldest first. The newest rule for an argument applies.
     /// The versions after that rule translate its result again.
-    /// - Parameters:
-    ///   - mayRefuse: if it is false, an argument without a translation stays as it is.
-    ///   - parser: if it is known, a rule applies only where the parser needs it and accepts its result.
+    /// Without `mayRefuse`, an argument without a translation stays as it is.
+    /// If the flags of the `parser` are known, a rule applies only where the parser needs it and accepts its result.
     func translated(
         by versions: [[DialectRule]], for program: String, mayRefuse: Bool = true,
         parser: [Argument]? = nil

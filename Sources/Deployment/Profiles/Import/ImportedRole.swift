@@ -78,13 +78,15 @@ struct ImportedRole {
 
     /// A profile has the same settings for all nodes of a role, except for placeholders.
     private func checkAgreement(_ settings: [NamedValue], _ report: RecipeReport) {
+        // Import adds some settings that no command has.
+        let written = Self.settings(example.environment, example.arguments)
         let fixed = settings.filter {
             Template($0.value).placeholders.allSatisfy { $0 == "inherited" }
         }
         for command in commands {
             let own = Self.settings(command.environment, command.arguments)
             let more = own.filter { setting in !settings.contains { $0.name == setting.name } }
-            for setting in fixed.filter({ !own.contains($0) }) + more {
+            for setting in fixed.filter({ !own.contains($0) && written[$0.name] != nil }) + more {
                 report(
                     command.place,
                     "\(setting.name) is not the same on all \(role) nodes: it is \(own[setting.name] ?? "absent") here, "

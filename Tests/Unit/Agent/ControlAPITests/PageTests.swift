@@ -48,7 +48,7 @@ import YAML
             "ready": [], "recovered": [],
             "backoff": [
                 "error: prefill-0 is down until its next launch",
-                "error: node-2 has an unhealthy die",
+                "warning: node-2 has an unhealthy die",
             ],
             "gated": ["warning: prefill-0 is waiting"],
             "no-quorum": [

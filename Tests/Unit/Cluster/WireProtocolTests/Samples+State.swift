@@ -319,7 +319,7 @@ extension Sample {
         }
         let causes: [Taint.Cause] = [
             .order(.drain, .atOnce), .losses(2), .failures(of: group),
-            .gate(of: group, evidence: "die 5 is held", isGuess: false),
+            .gate(of: group, evidence: "die 5 is held", .error),
         ]
         for cause in causes { state.taint(node, cause, at: time) }
         let authors: [Revision.Author] = [

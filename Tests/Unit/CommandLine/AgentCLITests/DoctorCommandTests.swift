@@ -30,9 +30,9 @@ struct DoctorCommandTests {
             })
         #expect(lines.contains("error [1] a3-3, die 4: held by process 4711 (python3)"))
         let ill = try #require(
-            lines.firstIndex { $0.hasPrefix("error [8] a3-3, dies 5-6: health") })
-        #expect(lines[ill + 1].hasPrefix("    look up the codes in the Health Management"))
-        let sum = try #require(lines.firstIndex { $0.hasPrefix("2 errors") })
+            lines.firstIndex { $0.hasPrefix("error [8] a3-3, die 5: health") })
+        #expect(lines[ill + 1].hasPrefix("    drain the node, and reset the die: npu-smi"))
+        let sum = try #require(lines.firstIndex { $0.hasPrefix("3 errors") })
         #expect(sum > ill && lines[sum + 1].hasPrefix("      CHECK "), "the table is the last")
     }
 

@@ -31,6 +31,14 @@ enum StatusSamples {
         for index in status.groups.indices { status.groups[index].availability = serves }
         status.routers[0].availability = serves
         status.service = service(.full)
+        let costs: [JSONValue] = [
+            ["role": "prefill", "outcome": "reduced", "loads_without_answer": 0],
+            [
+                "role": "decode", "outcome": "fallback", "loads_without_answer": 1,
+                "load_seconds": 380,
+            ],
+        ]
+        status.lossCosts = costs.compactMap { try? LossCost(json: $0) }
         return status
     }()
 

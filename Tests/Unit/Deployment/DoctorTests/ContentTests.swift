@@ -82,10 +82,10 @@ import Testing
         #expect(DoctorReport(of: try cluster(words, gigabytes: 420)).worst(of: check) == severity)
     }
 
-    @Test func `nodes must have the same kernel packages`() throws {
+    @Test func `another kernel package is a risk`() throws {
         let other: JSONValue = ["name": "sgl-kernel-npu", "version": "2"]
         let gate = try Healthy.cluster("inventory.software.python.4", other).gate(accepting: [])
         #expect(
-            gate.contains { $0.effect == .blocks && $0.evidence.hasPrefix("sgl-kernel-npu: 2") })
+            gate.contains { $0.effect == .risk && $0.evidence.hasPrefix("sgl-kernel-npu: 2") })
     }
 }

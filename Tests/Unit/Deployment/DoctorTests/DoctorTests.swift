@@ -358,13 +358,13 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         #expect(found.first?.remedy.contains("all of 60000-60031 must be open") == true)
     }
 
-    @Test func `a failed ping is an error, but a ping that was not possible is unknown`() throws {
+    @Test func `a failed ping is a risk, but a ping that was not possible is unknown`() throws {
         let gap = Gap(.timedOut, "hccn_tool", "no answer")
         let cluster = ClusterExamination(
             nodes: try Healthy.cluster().nodes,
             pings: [Healthy.ping(.known(false), "0 of 3"), Healthy.ping(.unknown(gap), "")])
         let found = DoctorReport(of: cluster).findings.filter { $0.check == .fabric }
-        #expect(found.map(\.severity) == [.error, .unknown])
+        #expect(found.map(\.severity) == [.risk, .unknown])
         #expect(found.allSatisfy { $0.dies == [DieID(4)] && $0.node == NodeID("node-1") })
     }
 
@@ -450,9 +450,9 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
     @Test func `if no majority has the same version, all nodes are named`() throws {
         let other = try Healthy.cluster("inventory.software.driver", "24.1").nodes.suffix(2)
         let found = DoctorReport(of: ClusterExamination(nodes: Array(other))).findings
-            .filter { $0.check == .versions && $0.severity == .error }
+            .filter { $0.check == .versions && $0.severity == .risk }
         #expect(found.map(\.node?.name) == ["node-2", "node-3"])
-        #expect(found[0].evidence == "driver: 25.5.2 on node-2, 24.1 on node-3")
+        #expect(found.first?.evidence == "driver: 25.5.2 on node-2, 24.1 on node-3")
     }
 
     @Test func `a running shard is not reported for holding its dies`() throws {
@@ -462,7 +462,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         let path = "inventory.holders"
         var node = try Healthy.node(1).json.setting(
             path.split(separator: ".")[...], to: [holder])
-        #expect(try worst(of: .holders, node) == .error)
+        #expect(try worst(of: .holders, node) == .risk, "it uses no memory of the die")
         node = node.setting(["own_processes"], to: [4711])
         #expect(try worst(of: .holders, node) == .ok)
     }
@@ -540,7 +540,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
     }
 
     @Test(arguments: [
-        (NodeFault.gap, Severity.error), (NodeFault.refused, .error),
+        (NodeFault.gap, Severity.risk), (NodeFault.refused, .risk),
         (NodeFault.forbidden, .unknown),
         (NodeFault.missing, .unknown),
     ])
@@ -551,7 +551,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
             "inventory.dies".split(separator: ".")[...], to: gap)
         #expect(try worst(of: .dies, blind) == severity)
         #expect(
-            try doctorReport(blind).unexamined == (severity == .error ? [] : [NodeID("node-1")]))
+            try doctorReport(blind).unexamined == (severity == .risk ? [] : [NodeID("node-1")]))
         let bare = blind.setting("inventory.device_files".split(separator: ".")[...], to: [])
         #expect(try worst(of: .dies, bare) == .warning, "the bus still shows the dies")
         #expect(try doctorReport(bare).unexamined.isEmpty)
@@ -560,7 +560,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
 
     private func dies(heldOn node: JSONValue) throws -> [Int] {
         try doctorReport(node).findings
-            .filter { $0.check == .holders && $0.severity == .error }.flatMap(\.dies).map(\.value)
+            .filter { $0.check == .holders && $0.severity >= .risk }.flatMap(\.dies).map(\.value)
     }
 
     @Test func `device memory is compared with the idle value that the node has measured`() throws {
@@ -569,7 +569,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
             path, to: ["used_mb": 4500, "total_mb": 65536])
         #expect(try worst(of: .holders, node) == .ok)
         node = node.setting(["idle", "least"], to: [["die": 9, "used_megabytes": 3100]])
-        #expect(try worst(of: .holders, node) == .error)
+        #expect(try worst(of: .holders, node) == .risk)
     }
 
     @Test func `consecutive dies are printed as a range`() {
