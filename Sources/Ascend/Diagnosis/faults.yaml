@@ -95,6 +95,7 @@ probe:
   meaning: a server answers 503 to probes until it is ready, and a status from 400 to a request that it refuses
   remedy: nothing. If a client complains, check its key, its path and its request
   finds: |
+    Failed to read header from the socket connected from
     uri=/readiness … status_code=503
     uri=/health … status_code=503
     request failed with client error

@@ -19,6 +19,7 @@ import Testing
         "Exception in ASGI application\n\(traceback)\nstarlette.requests.ClientDisconnect",
         "[2026-05-06 07:10:00] INFO:     192.0.2.5:1 - \"GET /MemoryError HTTP/1.1\" 404 Not Found",
         "2026-05-06 07:10:00.1 WARN [7-9][SMEM a.cpp:1 Link] the first try failed",
+        "2026-05-06 07:10:00.1 ERROR [7-9][AccLink a.cpp:1 Accept] Failed to read header from the socket connected from 192.0.2.5:1",
     ])
     func `what a client or an optional step causes is no finding`(text: String) {
         #expect(RecogniserTests.read(text + "\n").isEmpty)
