@@ -75,6 +75,10 @@ final class InventoryCollection {
         if die.health != .ok || request.scope == .whole {
             let maxAge = die.health == .ok ? nil : request.maxAge
             ask(["-t", "health"] + chip, maxAge: maxAge, NPUOutput.health) { report in
+                // The kept answer may be that of an alarm that has ended.
+                if die.health == .ok, report.value?.isOK == false {
+                    return self.dies[index].errorCodes = .known([])
+                }
                 self.dies[index].errorCodes = report.map(\.errorCodes)
                 self.dies[index].errorInformation = report.value?.information ?? []
             }

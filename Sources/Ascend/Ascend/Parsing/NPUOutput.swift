@@ -2,6 +2,7 @@
 
 /// The health of a chip, from `npu-smi info -t health`.
 public struct HealthReport: Hashable, Sendable {
+    public let isOK: Bool
     /// Hexadecimal codes as printed. Empty if npu-smi prints NA.
     public let errorCodes: [String]
     /// The meaning of the codes, one sentence per code.
@@ -53,11 +54,13 @@ public enum NPUOutput {
     /// Parses `info -t health -i N -c C`.
     public static func health(_ text: String) throws(ParseError) -> HealthReport {
         let entries = lines(of: text).compactMap { Entry($0) }
-        guard entries.contains(where: { ["health", "healthstatus"].contains($0.name) }) else {
+        guard let health = entries.first(where: { ["health", "healthstatus"].contains($0.name) })
+        else {
             throw ParseError(expected: "a line \"Health : …\"", line: firstLine(of: text))
         }
         let codes = words(of: entries.first { $0.name == "errorcode" }?.value ?? "")
         return HealthReport(
+            isOK: health.value == "OK",
             errorCodes: codes.filter { $0 != "NA" }.prefix(codeLimit).map(quotable),
             information: Array(information(entries).prefix(codeLimit)))
     }

@@ -316,6 +316,8 @@ struct InventoryTests {
         #expect(
             ill.dies.value?[5].health == .alarm
                 && ill.dies.value?[3].fabric.vnic.value?.link == .down)
+        try node.set(["alarm": ""])
+        #expect(try collect(.whole).0.dies.value?[5].errorCodes == .known([]))
     }
 
     @Test func `slow npu-smi calls run one after the other, and all their answers are used`() throws
