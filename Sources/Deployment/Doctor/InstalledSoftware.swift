@@ -104,8 +104,14 @@ extension Checker {
 
     /// Part of check 7. A MemFabric that shares a store and one that does not never find each other.
     private mutating func checkInstalledMemFabric() {
-        let versions = cluster.installed.compactMap { node, found in
+        var versions = cluster.installed.compactMap { node, found in
             found.memfabricVersion.map { (node: node, value: $0) }
+        }
+        // Nobody asks the Python of an idle spare, so its inventory counts.
+        if cluster.installed.isEmpty, answered.contains(where: \.found.hasStore) {
+            versions = values(\.inventory.software).compactMap { node, software in
+                software.package("memfabric-hybrid").flatMap { Version($0) }.map { (node, $0) }
+            }
         }
         compare(
             .error, "memfabric-hybrid",

@@ -229,6 +229,17 @@ extension Cluster {
                 && cluster.status(0).service.downtimeSeconds == downtime)
     }
 
+    @Test func `the successor of a group with a chip fault is not planned on a useless spare`()
+        throws
+    {
+        var cluster = try serving(nodes: 6)
+        try cluster.survey(4, otherHCCL)
+        try cluster.survey(2, chipFault("8C084E00"))
+        cluster.pass(.seconds(60))
+        #expect(try cluster.machine(0).state.ranks(of: NodeID("node-5")).isEmpty)
+        #expect(try cluster.status(0).serving == true)
+    }
+
     @Test(arguments: [4, 5])
     func `a serious chip fault does not interrupt a service that has no room for a successor`(
         nodes: Int

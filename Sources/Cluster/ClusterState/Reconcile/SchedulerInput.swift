@@ -73,7 +73,11 @@ public struct SchedulerInput: Sendable {
             // An engine that serves there may lend the node.
             return isOccupied || !running.allSatisfy(\.takesTraffic) ? closed : ordered
         }
-        return ordered == .eligible && !isOccupied ? .avoided : .draining
+        // A successor would wait there without end, while other groups could lend it nodes.
+        let isUseless =
+            [.unfit, .fault].contains(state.impairment(of: node)?.level)
+            && state.workers.contains(where: \.isRetired)
+        return ordered == .eligible && !isOccupied && !isUseless ? .avoided : .draining
     }
 
     /// A group that no longer fits counts too. Otherwise one plan would take the node from it, and the next would give it back.

@@ -91,10 +91,9 @@ extension Checker {
                 .info, node,
                 "driver \(text): it is unknown whether this version is new enough")
         }
-        let hasStore = found.shards.contains { $0.environment["ASCEND_MF_STORE_URL"] != nil }
         if let oldest = Self.oldestForTransfer, version < oldest {
             report(
-                hasStore ? .error : .warning, node,
+                found.hasStore ? .error : .warning, node,
                 "driver \(text) is too old: the transfer between prefill and decode needs \(oldest)",
                 remedy:
                     "install a newer HDK, driver and firmware together (25.5.2 is what SGLang documents)"
@@ -273,4 +272,9 @@ func isReadByEngine(_ name: String) -> Bool {
     ]
     return names.contains(name)
         || [".safetensors", ".safetensors.index.json"].contains(where: name.hasSuffix)
+}
+
+extension NodeExamination {
+    /// Whether an engine of the node transfers the KV cache with MemFabric.
+    var hasStore: Bool { shards.contains { $0.environment["ASCEND_MF_STORE_URL"] != nil } }
 }

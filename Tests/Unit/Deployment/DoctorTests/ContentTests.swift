@@ -82,6 +82,19 @@ import Testing
         #expect(DoctorReport(of: try cluster(words, gigabytes: 420)).worst(of: check) == severity)
     }
 
+    @Test func `the inventories show a MemFabric that cannot meet the others`() throws {
+        let nodes = try zip(1...3, ["1.0.8", "1.0.8", "1.3.0"]).map { number, version in
+            let packages: JSONValue = [["name": "memfabric-hybrid", "version": version.json]]
+            let node = try Healthy.node(number).json.setting(
+                ["inventory", "software", "python"], to: packages)
+            return ExaminedNode(
+                NodeID("node-\(number)"), .examined(try NodeExamination(json: node)))
+        }
+        let found = DoctorReport(of: ClusterExamination(nodes: nodes)).findings
+            .filter { $0.severity == .error && $0.evidence.hasPrefix("memfabric-hybrid") }
+        #expect(found.map(\.node?.name) == ["node-3"])
+    }
+
     @Test func `another kernel package is a risk`() throws {
         let other: JSONValue = ["name": "sgl-kernel-npu", "version": "2"]
         let gate = try Healthy.cluster("inventory.software.python.4", other).gate(accepting: [])
