@@ -147,7 +147,7 @@ extension Problem {
             title: isFault
                 ? "\(member.node) has a serious chip fault" : "The spare \(member.node) is useless",
             sentences: [
-                "The node is avoided, because \(taint.why).",
+                "The node is avoided, because \(taint.why)" + (taint.why.hasSuffix(".") ? "" : "."),
                 "What to do: run `glm-agent doctor`, which shows the remedy. The taint ends with the finding.",
             ])
     }

@@ -151,7 +151,7 @@ extension RolloutProgress.Wait {
             "until \(group) can start with it (\(finding.node.map { "\($0): " } ?? "")\(finding.text))"
         case .service(let group): "until \(group) serves"
         case .nodes(let group, .interruption):
-            "\(group) can be replaced only with an interruption. Free nodes for it, or repeat the order with --yes"
+            "\(group) can be replaced only with an interruption. Free nodes for it, or accept that: glm-agent restart \(group) --yes"
         case .nodes(let group, let wait):
             "\(group) waits \(wait.text). Add or uncordon a node, or drain with --force"
         case .failure(let group, let reason):

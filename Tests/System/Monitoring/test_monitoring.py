@@ -185,7 +185,7 @@ class Prometheus(ClusterTest):
             self.cluster[5].start(host_root=str(self.directory / "root"))
         with self.raises("GlmSpareUseless", member="node-5"):
             self.cluster[5].end()
-            self.cluster[5].start(engine=["/bin/true"])
+            self.cluster[5].start(model_path="/another/model")
         with self.raises("GlmWebhookFailing", webhook="notify[0]"):
             self.glm("drill", "kill-shard", "decode-0/1", "--yes")
         self.wait_until_ready()
@@ -197,7 +197,7 @@ class Prometheus(ClusterTest):
         self.break_starts("decode-0")
         with (self.raises("GlmNotServing"), self.raises("GlmGroupKeepsFailing", group="decode-0"),
               self.raises("GlmGroupNeedsOperator", group="decode-0")):
-            self.glm("drill", "kill-shard", "decode-0/1", "--yes", check=False)
+            self.glm("drill", "kill-shard", "decode-0/1", "--yes", "--timeout", "5s", check=False)
 
         with self.raises("GlmNodeLost", member="node-1"):
             # A new Prometheus must find the nodes without the first address of its configuration.
@@ -223,7 +223,7 @@ class Prometheus(ClusterTest):
         wait_for("the first start", lambda: self.receivers.events("all", kind="serving"))
         node = self.break_starts("prefill-2")
         with self.raises("GlmReduced"):
-            self.glm("drill", "kill-shard", "prefill-2/0", "--yes", check=False)
+            self.glm("drill", "kill-shard", "prefill-2/0", "--yes", "--timeout", "5s", check=False)
         wait_for("the message", lambda: self.receivers.events(
             "all", kind="reduced", text="the service is reduced, because of a failure: 2 of 3 prefill groups"))
         before = self.receivers.events("all", kind="restored")

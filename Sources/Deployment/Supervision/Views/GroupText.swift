@@ -120,7 +120,7 @@ extension GroupWait {
         case .steadiness(let group): "until \(group) has served for `return_hold` after its failure"
         case .lent(let group): "for the nodes that it has lent to the change of \(group)"
         case .interruption:
-            "for free nodes, because it would interrupt the service now; give the order again to accept that"
+            "for free nodes, because it would interrupt the service now"
         case .spare: "for a node that can take its rank"
         case .router(let router): "until \(router) has changed its workers"
         case .admission: "for a test request with a partner of its revision"

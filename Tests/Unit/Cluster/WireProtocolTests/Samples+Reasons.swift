@@ -243,7 +243,7 @@ private let waits: [(GroupWait, String)] = [
     (.router(GroupName("router")), "until router has changed its workers"),
     (
         .interruption,
-        "for free nodes, because it would interrupt the service now; give the order again to accept that"
+        "for free nodes, because it would interrupt the service now"
     ),
     (.spare, "for a node that can take its rank"),
     (.admission, "for a test request with a partner of its revision"),
