@@ -51,18 +51,18 @@ public struct Publication: Codable, Hashable, Sendable {
     /// The heading of the entry. The name of the profile is derived from it.
     public let heading: String
     /// `Low Latency` or `High Throughput`.
-    public let category: String
+    public let category: String?
     public let deployMode: String
-    public let dataset: String
-    /// The published time per output token: `50ms`.
-    public let tpot: String
-    public let configuration: String
+    public let dataset: String?
+    /// The published time per output token: `50ms`. A tutorial has none.
+    public let tpot: String?
+    public let configuration: String?
     /// The date of the page, as exactly as it is known: `2026-12-19` or `2026`.
     public var date: String?
     /// The published time to first token: `13.1s`. Most entries have none.
     public var ttft: String?
 
-    public var tpotSeconds: Double? { Self.seconds(tpot) }
+    public var tpotSeconds: Double? { tpot.flatMap(Self.seconds) }
     public var ttftSeconds: Double? { ttft.flatMap(Self.seconds) }
 
     /// The value of a positive time such as `56.4ms` or `13.1s`. Nil for other texts.

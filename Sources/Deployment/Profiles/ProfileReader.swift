@@ -56,8 +56,9 @@ extension YAMLReader {
     }
 
     private func readPublication() -> Publication? {
-        let names = ["heading", "category", "deploy_mode", "dataset", "tpot", "configuration"]
-        let fields = fields(names + ["date", "ttft"])
+        let names = ["heading", "deploy_mode"]
+        let fields = fields(
+            names + ["category", "dataset", "tpot", "configuration", "date", "ttft"])
         let texts = names.compactMap { fields?.required($0)?.string() }
         guard texts.count == names.count else { return nil }
         for field in [fields?["tpot"], fields?["ttft"]] {
@@ -65,8 +66,9 @@ extension YAMLReader {
             field?.reportExpected("a duration such as 50ms or 13.1s")
         }
         return Publication(
-            heading: texts[0], category: texts[1], deployMode: texts[2], dataset: texts[3],
-            tpot: texts[4], configuration: texts[5], date: fields?["date"]?.string(),
+            heading: texts[0], category: fields?["category"]?.string(), deployMode: texts[1],
+            dataset: fields?["dataset"]?.string(), tpot: fields?["tpot"]?.string(),
+            configuration: fields?["configuration"]?.string(), date: fields?["date"]?.string(),
             ttft: fields?["ttft"]?.string())
     }
 

@@ -55,7 +55,7 @@ enum BenchmarkVerdict: Hashable, Sendable {
 
 extension Publication {
     /// The published TPOT in milliseconds; nil if it is not of the form `20ms`.
-    var targetMilliseconds: Double? { milliseconds(tpot) }
+    var targetMilliseconds: Double? { tpot.flatMap { milliseconds($0) } }
 }
 
 /// The number in a text such as `20ms`; nil for other texts.

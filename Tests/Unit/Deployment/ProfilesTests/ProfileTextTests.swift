@@ -55,6 +55,18 @@ import Testing
         #expect(try ProfileCatalog.profile(named: name).topology == topology)
     }
 
+    @Test func `a publication needs no measurement`() throws {
+        let text = """
+            profile: mine
+            extends: [\(ProfileCatalog.names[0])]
+            published: {heading: Tutorial, deploy_mode: PD Disaggregation}
+            """
+        let profile = try Profile.parse(text, file: "mine.yaml")
+        let published = try #require(profile.published)
+        #expect(published.heading == "Tutorial" && published.tpotSeconds == nil)
+        #expect(try Profile.parse(profile.yaml, file: "again.yaml") == profile)
+    }
+
     @Test func `a custom profile can extend a published one`() throws {
         let profile = try Profile.parse(
             """
