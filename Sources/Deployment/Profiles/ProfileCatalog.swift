@@ -36,6 +36,9 @@ public enum ProfileCatalog {
         PackageResources.glm_5_1_w4a8_1p1d_32p_in64k_out1k_50ms_2026_12_yaml,
         PackageResources.glm_5_2_w4a8_3p1d_32p_in16k_out1k_50ms_yaml,
         PackageResources.glm_5_2_w4a8_8p_in128k_out1k_prefix90_50ms_yaml,
+        PackageResources.glm_5_3_w8a8_8p_yaml,
+        PackageResources.glm_5_3_w8a8_16p_yaml,
+        PackageResources.glm_5_3_w8a8_1p1d_32p_yaml,
     ].map { (bytes: [UInt8]) in String(decoding: bytes, as: UTF8.self) }
 
     private static let bases: KeyValuePairs<String, [UInt8]> = [

@@ -133,7 +133,7 @@ import YAML
         let log = DiagnosticLog()
         let text = try #require(ProfileCatalog.text(named: name))
         _ = try Profile.parse(text, file: name, suspicions: log)
-        // The page of GLM-5.2 has speculative decoding with pipeline stages, which only a new SGLang allows.
+        // GLM-5.2 and GLM-5.3 have speculative decoding with pipeline stages, which only a new SGLang allows.
         #expect(log.warnings.allSatisfy { $0.message.hasPrefix("SGLang before 0.5.23") })
     }
 
