@@ -58,8 +58,8 @@ struct Assumptions {
                 line,
                 "import assumed the host name this-node; give another as \"HOSTNAME=NAME FILE\"")
         case .container:
-            remarks.append(
-                (line, "the profile has no container; set `engine.container` in agent.yaml"))
+            let setting = "engine: {image: \"\(subject)\"}"
+            remarks.append((line, "the profile has no container; set `\(setting)` in agent.yaml"))
         case .source where subject.hasPrefix("/work/"):
             ask(line, "this file is not beside the script; import assumed that it is empty")
         case .source where record.fields.count > 1:

@@ -16,6 +16,7 @@ struct ScriptRun {
             case present, absent
             /// The script has asked for the address or the name of its node, or for a process.
             case address, name, fails
+            /// The field is the image.
             case container
             /// The names of the files beside the script.
             case files

@@ -132,6 +132,19 @@ __unwrap() {
     "$@"
 }
 
+# __image ARGUMENT… records the image of `docker run`. It is the first word behind the options.
+__image() {
+    local __flags='detach|init|interactive|no-healthcheck|oom-kill-disable|privileged'
+    __flags+='|publish-all|quiet|read-only|replace|rm|tty'
+    if [[ $1 == run ]]; then shift; else set --; fi
+    while [[ $1 == -* ]]; do
+        [[ $1 == @(*=*|-[diPqt]|-[!-]?*|--@($__flags)) ]] || shift
+        shift
+    done
+    [[ $1 == @(|bash|sh|python*([0-9.])) ]] && set -- IMAGE
+    __record container "$1"
+}
+
 # Runs the command of a container with the variables that it gets.
 __container() {
     local __name __given=()
@@ -168,7 +181,9 @@ command_not_found_handle() {
         esac
         return
         ;;
-    docker | podman) __record container && __container "$@"; return ;;
+    docker | podman)
+        if [[ " $* " == *' '@(run|exec|create)' '* ]]; then __image "${@:2}" && __container "$@"; return; fi
+        ;;
     esac
     # A script may have replaced PATH.
     if [[ $1 != */* && -x /usr/bin/$1 && ! -w /usr/bin/$1 ]]; then /usr/bin/"$1" "${@:2}"; return; fi

@@ -203,7 +203,7 @@ private func loop(over array: String, _ commands: String) -> String {
         ("[ -e /busy ] && exit 1\n\(launch)", "1:1: import assumed that the node has no /busy"),
         ("\(launch)\nif false; then\n\(launch)\nfi", "3:1: this starts SGLang, but no node has"),
         ("while true; do \(launch); sleep 5; done", "1:1: import has stopped this loop"),
-        ("docker run -e A=1 image \(launch)", "1:1: the profile has no container"),
+        ("docker rm -f old\n\(launch)", "1:1: docker is left out"),
         (
             "R=$(cat /etc/release)\nif [[ $R == 8.* ]]; then\nexport A=1\nelse\nexport A=2\nfi\n\(launch)",
             "2:1: import cannot decide this condition without $R, and went on at line 5"
@@ -233,6 +233,18 @@ private func loop(over array: String, _ commands: String) -> String {
     func `bash decides what the engine gets`(script: String, value: String) throws {
         let imported = try Imported(script, "export A=beside", calls: ["FILE"])
         #expect(try imported.variable("A", of: .mixed) == value)
+    }
+
+    @Test(arguments: [
+        ("docker run --rm -it --name e -v /a:/b --ipc=host team/engine:2", "team/engine:2"),
+        ("podman run -d engine:3 numactl -N 0", "engine:3"),
+        ("docker exec running", "IMAGE"),
+    ])
+    func `the remark on a container has the setting for its image`(start: String, image: String)
+        throws
+    {
+        let remarks = try Imported("\(start) \(launch)").remarks
+        #expect(remarks.contains { $0.contains("`engine: {image: \"\(image)\"}`") }, "\(remarks)")
     }
 
     @Test func `a node that the script does not name may have a role of its own`() throws {
