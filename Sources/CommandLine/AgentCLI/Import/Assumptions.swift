@@ -60,7 +60,7 @@ struct Assumptions {
         case .container:
             let setting = "engine: {image: \"\(subject)\"}"
             remarks.append((line, "the profile has no container; set `\(setting)` in agent.yaml"))
-        case .source where subject.hasPrefix("/work/"):
+        case .source where subject.hasPrefix(ScriptRun.directory):
             ask(line, "this file is not beside the script; import assumed that it is empty")
         case .source where record.fields.count > 1:
             remarks.append((line, "a profile reads this file without arguments"))
@@ -80,7 +80,7 @@ struct Assumptions {
         let (line, (variables, words)) = (record.line, record.program)
         guard let program = words.first else { return }
         if FoundCommand.isKnown(words) || Recipe.line(of: words) != nil {
-            guard let directory = variables["PWD"], directory != "/work" else { return }
+            guard let directory = variables["PWD"], directory != ScriptRun.directory else { return }
             let message =
                 "a profile does not start this in \(directory), so check its relative paths"
             remarks.append((line, message))

@@ -97,7 +97,7 @@ struct ScriptRecording {
                     let value = restored(variable.value)
                     return NamedValue(
                         variable.name,
-                        value.replacing("/inherited/\(variable.name)", with: "{inherited}"))
+                        value.replacing("<\(variable.name) of the node>", with: "{inherited}"))
                 }, source: run.sourced(before: record).map(restored))
         }.uniqued
     }
@@ -109,7 +109,7 @@ struct ScriptRecording {
             recipe.variables.contains(variable) && !script.text.contains("export \(name)")
             && ["$\(name)", "${\(name)"].contains { script.text.contains($0) }
         return !name.hasPrefix("__") && !Self.ofSandbox.contains(name) && !isParameter
-            && !(inherited + Self.login).contains(variable)
+            && !Self.login.contains(variable) && variable.value != "<\(name) of the node>"
     }
 
     // MARK: - Remarks
@@ -160,9 +160,8 @@ struct ScriptRecording {
         }
         for command in commands {
             for setting in command.settings
-            where setting.value.contains(#/(^|:)/(work|inherited)($|[/:])/#) {
-                let message =
-                    "\(setting.name) needs your own value, because only the node knows this directory"
+            where setting.value.contains(#/<directory | of the node>/#) {
+                let message = "\(setting.name) needs your own value: \(setting.value)"
                 remarks.append((command.place.line, message))
             }
         }

@@ -45,6 +45,22 @@ struct ScriptRun {
     /// The address of a node that the script does not name. It is in a range that is reserved for tests.
     static let otherAddress = "198.18.0.1"
 
+    static let directory = "<directory of the script>"
+
+    /// The words of the sandbox, and the placeholders that a person gets for them. A longer word comes first.
+    private static let placeholders: [NamedValue] =
+        (0..<6).map { (up: Int) in
+            NamedValue(
+                String(repeating: "/__import_dir", count: 6 - up),
+                directory + String(repeating: "/..", count: up))
+        } + [NamedValue("__import_dir", "<directory name>")]
+
+    private static func withPlaceholders(_ text: String) -> String {
+        guard text.contains("__") || text.contains("/inherited/") else { return text }
+        let named = text.replacing(#/\/inherited\/([A-Z_]+)/#) { "<\($0.output.1) of the node>" }
+        return placeholders.reduce(named) { $0.replacing($1.name, with: $1.value) }
+    }
+
     let address: String
     let records: [Record]
 
@@ -52,7 +68,7 @@ struct ScriptRun {
         self.address = address
         let fields = output.unicodeScalars.split(separator: "\0", omittingEmptySubsequences: false)
         records = fields.map { String($0) }.split(separator: "\u{1e}").compactMap { fields in
-            let fields = Array(fields)
+            let fields = fields.map(Self.withPlaceholders)
             guard fields.count >= 3, let kind = Record.Kind(rawValue: fields[0]),
                 let line = Int(fields[1]), let step = Int(fields[2])
             else { return nil }
@@ -68,7 +84,7 @@ struct ScriptRun {
     /// The scripts of the node that were read before a record.
     func sourced(before record: Record) -> [String] {
         self[.source].filter { $0.step <= record.step }.compactMap(\.fields.first)
-            .filter { !$0.hasPrefix("/work/") }.uniqued
+            .filter { !$0.hasPrefix(Self.directory) }.uniqued
     }
 
     var unset: [String] {
@@ -101,7 +117,7 @@ struct ScriptRun {
         let fields = self[.exit].last?.fields ?? []
         let said = fields.dropFirst().first.flatMap { $0.isEmpty ? nil : " and printed \"\($0)\"" }
         return "ended with exit code \(fields.first ?? "?")\(said ?? "")".replacing(
-            "/work/", with: "")
+            Self.directory + "/", with: "")
     }
 }
 

@@ -7,6 +7,8 @@
 set -eu
 script=$1 stand_ins=$2 directory=$3 name=$4
 shift 4
+# The directory is deep, so that ScriptRun.swift also recognises the directories above it.
+work=/__import_dir/__import_dir/__import_dir/__import_dir/__import_dir/__import_dir
 
 command -v bwrap >/dev/null || { echo "bubblewrap (bwrap) is not installed" >&2; exit 1; }
 options=()
@@ -17,14 +19,14 @@ options+=(
     --proc /run/proc --remount-ro /run/proc --symlink /run/proc/self /proc/self
     --dir /usr/bin --symlink usr/bin /bin --symlink /usr/bin /inherited/PATH
     --dir /tmp --dir /root --ro-bind "$directory" /recipe --ro-bind "$stand_ins" /stand-ins
-    --ro-bind "$script" "/work/$name" --chdir /work
+    --ro-bind "$script" "$work/$name" --chdir "$work"
 )
 for path in /lib /lib64 /usr/lib /usr/lib64; do options+=(--ro-bind-try "$path" "$path"); done
 for tool in awk basename bash cat chmod cp cut dirname echo expr grep head mkdir mktemp paste readlink realpath sed \
     seq sort tail tee timeout touch tr uniq wc xargs; do
     if path=$(type -P "$tool"); then options+=(--ro-bind "$path" "/usr/bin/$tool"); fi
 done
-options+=(--setenv __main "/work/$name" --setenv PATH /inherited/PATH --setenv HOME /root --setenv LC_ALL C)
+options+=(--setenv __main "$work/$name" --setenv PATH /inherited/PATH --setenv HOME /root --setenv LC_ALL C)
 while [ "$1" != -- ]; do
     options+=(--setenv "${1%%=*}" "${1#*=}")
     shift
@@ -36,7 +38,7 @@ shift
 inside='
     mkdir -p /proc/sys/{vm,kernel,fs,net/core,net/ipv4} /sys/devices/system/cpu/cpu0/cpufreq
     : >/sys/devices/system/cpu/cpu0/cpufreq/scaling_governor
-    cp -R /recipe/. /work 2>/dev/null; chmod -R u+wx /work 2>/dev/null
+    cp -R /recipe/. . 2>/dev/null; chmod -R u+wx . 2>/dev/null
     # Under the name sh, bash would not read the stand-ins.
     printf "#!/bin/bash\nexec bash \"\$@\"\n" >/usr/bin/sh && chmod +x /usr/bin/sh
     ulimit -f 4000 -v 2000000 -u 4000 2>/dev/null

@@ -192,7 +192,6 @@ private func loop(over array: String, _ commands: String) -> String {
         ("\(launch) --api-key <your key>", "1:1: --api-key needs your own value"),
         ("export A=$(nproc)\n\(launch)", "1:1: nproc is left out; import assumed"),
         ("export A=$OUTSIDE\n\(launch)", "1:1: the script does not set OUTSIDE"),
-        ("export A=$PWD/lib\n\(launch)", "2:1: A needs your own value"),
         ("export $(grep -v x no.env | xargs)\n\(launch)", "1:1: only the node has this input"),
         ("source /etc/site\n\(launch) --tp ${TP:-8}", "2:1: import took the default of TP"),
         ("source /a.sh --abi=1\n\(launch)", "1:1: a profile reads this file without arguments"),
@@ -245,6 +244,25 @@ private func loop(over array: String, _ commands: String) -> String {
     {
         let remarks = try Imported("\(start) \(launch)").remarks
         #expect(remarks.contains { $0.contains("`engine: {image: \"\(image)\"}`") }, "\(remarks)")
+    }
+
+    @Test(arguments: [
+        ("A=$(realpath \"$(dirname \"$0\")/../..\")/src", "<directory of the script>/../../src"),
+        ("A=$PWD/lib", "<directory of the script>/lib"),
+        ("A=/a:$PATH", "/a:<PATH of the node>"),
+    ])
+    func `what only the node knows becomes a placeholder with one remark`(
+        assignment: String, value: String
+    ) throws {
+        let imported = try Imported("\(assignment)\nexport A\n\(launch)")
+        #expect(try imported.variable("A", of: .mixed) == value)
+        let asking = imported.remarks.filter { $0.contains("A needs your own value") }
+        #expect(asking.count == 1, "\(imported.remarks)")
+    }
+
+    @Test func `a directory of the node is not taken for one of the sandbox`() throws {
+        let imported = try Imported("source /work/env.sh\nexport A=/work/lib\n\(launch)")
+        #expect(imported.profile.source == ["/work/env.sh"] && imported.remarks.isEmpty)
     }
 
     @Test func `a node that the script does not name may have a role of its own`() throws {
