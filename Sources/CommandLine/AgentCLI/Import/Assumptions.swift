@@ -60,6 +60,8 @@ struct Assumptions {
         case .container:
             let setting = "engine: {image: \"\(subject)\"}"
             remarks.append((line, "the profile has no container; set `\(setting)` in agent.yaml"))
+        case .source where subject.contains(ScriptRun.unknown):
+            ask(line, "this file is left out, because only the node knows its path")
         case .source where subject.hasPrefix(ScriptRun.directory):
             ask(line, "this file is not beside the script; import assumed that it is empty")
         case .source where record.fields.count > 1:
@@ -90,7 +92,11 @@ struct Assumptions {
                 "bash takes this argument for a command, because the line before it does not end in \\"
             )
         } else if !program.hasSuffix("sysctl") || words.last?.assignment == nil {
-            ask(line, "\(program) is left out; import assumed that it succeeds and prints nothing")
+            let advice =
+                words.dropFirst().first == "activate"
+                ? "write the path of the environment's Python into `command` of the profile"
+                : "import assumed that it succeeds, and does not know its output"
+            ask(line, "\(program) is left out; \(advice)")
         }
     }
 

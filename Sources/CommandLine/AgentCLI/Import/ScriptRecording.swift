@@ -32,9 +32,10 @@ struct ScriptRecording {
             (["PATH", "PYTHONPATH", "LD_LIBRARY_PATH"] + extended.map { String($0.output.1) })
             .uniqued.map { NamedValue($0, "/inherited/\($0)") }
         // A script usually tests for what its nodes have. If that starts nothing, the files are taken as missing.
+        // A missing program then prints nothing.
         for files in ["present", "absent"] {
             try run(files: files, in: sandbox)
-            if !commands.isEmpty || runs.allSatisfy({ $0[.present].isEmpty }) { break }
+            if !commands.isEmpty || runs.allSatisfy({ $0[.present, .start].isEmpty }) { break }
         }
         review()
     }
@@ -160,7 +161,7 @@ struct ScriptRecording {
         }
         for command in commands {
             for setting in command.settings
-            where setting.value.contains(#/<directory | of the node>/#) {
+            where setting.value.contains(#/<directory |<output of | of the node>/#) {
                 let message = "\(setting.name) needs your own value: \(setting.value)"
                 remarks.append((command.place.line, message))
             }

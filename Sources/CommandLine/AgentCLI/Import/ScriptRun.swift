@@ -46,14 +46,21 @@ struct ScriptRun {
     static let otherAddress = "198.18.0.1"
 
     static let directory = "<directory of the script>"
+    static let unknown = "<output of a missing program>"
 
     /// The words of the sandbox, and the placeholders that a person gets for them. A longer word comes first.
-    private static let placeholders: [NamedValue] =
-        (0..<6).map { (up: Int) in
+    private static let placeholders: [NamedValue] = {
+        let directories = (0..<6).map { (up: Int) -> NamedValue in
             NamedValue(
                 String(repeating: "/__import_dir", count: 6 - up),
                 directory + String(repeating: "/..", count: up))
-        } + [NamedValue("__import_dir", "<directory name>")]
+        }
+        return directories + [
+            NamedValue("__import_dir", "<directory name>"),
+            NamedValue(directory + "/__import_output", unknown),
+            NamedValue("__import_output", unknown),
+        ]
+    }()
 
     private static func withPlaceholders(_ text: String) -> String {
         guard text.contains("__") || text.contains("/inherited/") else { return text }
@@ -84,7 +91,7 @@ struct ScriptRun {
     /// The scripts of the node that were read before a record.
     func sourced(before record: Record) -> [String] {
         self[.source].filter { $0.step <= record.step }.compactMap(\.fields.first)
-            .filter { !$0.hasPrefix(Self.directory) }.uniqued
+            .filter { !$0.hasPrefix(Self.directory) && !$0.contains(Self.unknown) }.uniqued
     }
 
     var unset: [String] {

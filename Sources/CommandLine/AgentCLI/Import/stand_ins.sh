@@ -4,13 +4,13 @@
 #
 #   __main     the script
 #   __address  the address of the node
-#   __files    "present" if a test finds the files that only the node has
+#   __files    "present" if a test finds the files that only the node has, and a missing program has an output
 #
 # No function here uses =~, because that would change BASH_REMATCH for the script.
 # shellcheck disable=SC2154,SC2317
 
 enable -n kill ulimit
-export __line=${__line:-0} __step=${__step:-0}
+export __line=${__line:-0} __step=${__step:-0} __import_output=0
 
 # __record KIND FIELD… A record is one write, so that background jobs do not mix theirs.
 __record() {
@@ -185,6 +185,8 @@ command_not_found_handle() {
         if [[ " $* " == *' '@(run|exec|create)' '* ]]; then __image "${@:2}" && __container "$@"; return; fi
         ;;
     esac
+    # A script may run the output of a missing program with eval.
+    [[ $* == __import_output ]] && return
     # A script may have replaced PATH.
     if [[ $1 != */* && -x /usr/bin/$1 && ! -w /usr/bin/$1 ]]; then /usr/bin/"$1" "${@:2}"; return; fi
     for __name in $(compgen -e); do __variables+=("$__name=${!__name}"); done
@@ -192,6 +194,9 @@ command_not_found_handle() {
     # No earlier engine runs on the node.
     [[ ${1##*/} == @(pgrep|pidof|lsof|fuser) || $* == 'kill -0 '* ]] && __record fails && return 1
     __record start "${#__variables[@]}" "${__variables[@]}" "$@"
+    # An empty output would vanish in a path. This word stays visible, and it is 0 in arithmetic.
+    if [[ $__files == present && -p /dev/stdout ]]; then trap '' PIPE && echo __import_output 2>/dev/null; fi
+    return 0
 }
 
 sleep() { ((++__sleeps < 100)) || __stop; }

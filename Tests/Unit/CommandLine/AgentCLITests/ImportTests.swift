@@ -226,6 +226,7 @@ private func loop(over array: String, _ commands: String) -> String {
         ("[[ ab =~ a(b) ]]; export A=${BASH_REMATCH[1]}; C=\"\(launch)\"; eval $C", "b"),
         ("export $(cut -d ' ' -f 2 r2.sh | xargs); sh -c '\(launch)'", "beside"),
         ("cut -c 8- r2.sh > e; docker run --env-file e image \(launch)", "beside"),
+        ("[ -z \"$(ss -Hlt)\" ] || exit 1; A=idle \(launch)", "idle"),
         ("set -eu; cd /srv/x; env A=y /opt/venv/bin/\(launch)", "y"),
         ("source \"$(dirname \"${BASH_SOURCE[0]}\")/r2.sh\"; \(launch)", "beside"),
     ])
@@ -249,6 +250,7 @@ private func loop(over array: String, _ commands: String) -> String {
     @Test(arguments: [
         ("A=$(realpath \"$(dirname \"$0\")/../..\")/src", "<directory of the script>/../../src"),
         ("A=$PWD/lib", "<directory of the script>/lib"),
+        ("A=$(git rev-parse --show-toplevel)/src", "<output of a missing program>/src"),
         ("A=/a:$PATH", "/a:<PATH of the node>"),
     ])
     func `what only the node knows becomes a placeholder with one remark`(
@@ -263,6 +265,15 @@ private func loop(over array: String, _ commands: String) -> String {
     @Test func `a directory of the node is not taken for one of the sandbox`() throws {
         let imported = try Imported("source /work/env.sh\nexport A=/work/lib\n\(launch)")
         #expect(imported.profile.source == ["/work/env.sh"] && imported.remarks.isEmpty)
+    }
+
+    @Test func `a file whose path comes from a missing program is not sourced`() throws {
+        let imported = try Imported(
+            "B=$(mamba info --base)\n. $B/etc/hook.sh\nmamba activate e\n\(launch)")
+        #expect(imported.profile.source.isEmpty)
+        for remark in ["2:1: this file is left out", "3:1: mamba is left out; write the path"] {
+            #expect(imported.remarks.contains { $0.hasPrefix("r.sh:\(remark)") })
+        }
     }
 
     @Test func `a node that the script does not name may have a role of its own`() throws {
