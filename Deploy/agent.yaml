@@ -1,8 +1,7 @@
-# The configuration of glm-agent. Every node can have the same file, at /etc/glm-agent/agent.yaml.
-# A line that is commented out shows a default or an example. Relative paths start at this file.
+# The configuration of glm-agent. `glm-agent apply FILE` makes the cluster what the file says, and gives each node a copy
+# at /etc/glm-agent/agent.yaml. A line that is commented out shows a default or an example. Relative paths start at this file.
 # The settings profile, profile_file, groups, overrides, model_path, engine, endpoint, api_key_file, fallback,
-# launch_gate, preflight and timing are the deployment. This file only seeds the first one. After that,
-# `glm-agent apply FILE` changes it.
+# launch_gate, preflight and timing are the deployment. The copy on a node only seeds the first one, and limits later ones.
 
 # The name of the cluster. An agent rejects agents of other clusters.
 cluster: glm
@@ -11,15 +10,15 @@ cluster: glm
 # name with an address. Status and logs show the name. Host names are not allowed, because the engines need
 # addresses. On A3, all nodes of a group must be in one super pod. If your nodes are in several super pods,
 # add super_pod: ID to every entry (`npu-smi info -t spod-info` shows the ID). The cluster then keeps each group
-# in one super pod.
+# in one super pod. Commands log in with ssh to the name of a node, or else to its address. For another login,
+# add ssh: USER@HOST to the entry.
 nodes:
   - {name: node-1, address: 10.0.0.1}
   - {name: node-2, address: 10.0.0.2}
   - {name: node-3, address: 10.0.0.3}
   - {name: node-4, address: 10.0.0.4}
 
-# The cluster reads `nodes` when it is formed. Later, `glm-agent members add` and `remove` change the nodes.
-# Write this line into the file of a node that you add later, so that it does not form a new cluster.
+# A node that comes later needs this line, so that it does not form a new cluster. `apply` writes it.
 # join: true
 
 # The name of this node. The default is the node whose address this host has.
@@ -28,8 +27,8 @@ nodes:
 # The network interface for HCCL and Gloo. The default is the interface with the address of the node.
 # interface: eth0
 
-# A file with at least 32 bytes that only the nodes of the cluster know. Its mode must be 0600. Create it
-# once with (umask 077; openssl rand -hex 32 > secret), and copy it to every node. A node needs it to join.
+# A file with at least 32 bytes that only the nodes of the cluster know. Its mode must be 0600. `apply` creates it.
+# Without ssh, create it once with (umask 077; openssl rand -hex 32 > secret), and copy it to every node. A node needs it to join.
 # A node that joins later can have a token of `glm-agent members join-token` in this file instead. The agent writes
 # the key of its node beside this file, as NODE.key. Never copy that key.
 secret_file: secret
@@ -48,9 +47,9 @@ profile: glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms
 # either value, every profile gets two routers on this port, unless groups has another number.
 # endpoint: 10.0.0.100:6688
 
-# The file with the key that clients must send. `install` and `config push` copy it to every node. A mixed profile
-# gets a router, which demands the key.
-# api_key_file: /etc/glm-agent/api-key
+# The file with the key that clients must send. `apply` copies it to every node. There a relative path starts at
+# /etc/glm-agent. A mixed profile gets a router, which demands the key.
+# api_key_file: api-key
 
 # The profiles to run when a role has no group that fits on the usable nodes and starts. The first one that fits is used.
 # Each gets the address and the key of the profile above, and the overrides that fit it. An entry may be a whole profile.
@@ -93,6 +92,10 @@ model_path: /data/glm-5.1-w4a8
 #   images: [registry.example/sglang]
 #   settings: [LD_PRELOAD=/usr/lib64/libjemalloc.so.2, --log-requests, vm.max_map_count]
 
+# Whole deployments that may start too. `apply` writes this line on the nodes if the new file would forbid the
+# deployment that runs, or the one for a rollback.
+# also_allow: []
+
 # The environment of an engine, in addition to that of the profile. With source, it is what the set_env.sh
 # scripts of CANN set in a clean shell. With inherit, it is the environment of the agent, and each engine runs
 # these scripts itself.
@@ -100,7 +103,7 @@ model_path: /data/glm-5.1-w4a8
 
 # What the agent does about kernel settings, the CPU governor and reserved ports, if they differ from what the
 # profile needs. With off, it does nothing. With check, status and doctor show the differences. With apply, it
-# sets the values before an engine starts. This needs root. `glm-agent untune` restores the original values.
+# sets the values before an engine starts. This needs root. `glm-agent uninstall` restores the original values.
 # host_tuning: check
 
 # A host that reaches the ports of an engine can run code on the node. With check, doctor names these ports. With

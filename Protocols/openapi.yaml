@@ -139,6 +139,10 @@ paths:
           in: query
           schema: {type: integer, minimum: 1}
           description: Return the deployment of this revision. The default is the one in force.
+        - name: wanted
+          in: query
+          schema: {type: boolean}
+          description: While a fallback runs, return the deployment that it stands for.
         - name: before
           in: query
           schema: {type: boolean}
@@ -153,13 +157,13 @@ paths:
   /v1/state:
     get:
       x-role: change
-      summary: The replicated state, for `glm-agent maintain`
+      summary: The replicated state, for the previews of `glm-agent apply` and `maintain`
       responses:
         "200":
           description: The state as in a snapshot (wire.cddl), in hexadecimal digits, without keys and join tokens.
           content:
             application/json:
-              schema: {type: object, required: [cbor], properties: {cbor: {type: string}}}
+              schema: {type: object, required: [cbor, revoked], properties: {cbor: {type: string}, revoked: {type: array, items: {type: string}}}}
         default: {$ref: "#/components/responses/Refused"}
   /v1/revisions:
     get:
@@ -378,10 +382,21 @@ paths:
     post:
       x-role: change
       summary: Write a change into the events that the client makes by other means, with the name of the client
-      description: "`install`, `upgrade` and `config push` use it."
+      description: "`apply` and `upgrade` use it for the files of the nodes."
       requestBody:
         required: true
         content: {application/json: {schema: {type: object, required: [text], properties: {text: {type: string, maxLength: 500}}}}}
+      responses:
+        "200": {$ref: "#/components/responses/Accepted"}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/maintain:
+    post:
+      x-role: change
+      summary: Save the progress of a maintenance, renew its lease, suspend it, or end it
+      description: Only `glm-agent maintain` uses it. The form of `maintenance` may change with each version.
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, required: [maintenance], properties: {maintenance: {}}}}}
       responses:
         "200": {$ref: "#/components/responses/Accepted"}
         default: {$ref: "#/components/responses/Refused"}

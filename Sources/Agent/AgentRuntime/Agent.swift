@@ -310,7 +310,7 @@ extension AgentConfiguration {
         var node = NodeConfiguration(
             cluster: cluster, version: version, local: local, interface: interface, nodes: nodes,
             deployment: deployment)
-        node.allowance = Allowance(own: node.deployment, lists: allowed)
+        node.allowance = allowance
         node.joins = joins
         node.settings = settings
         node.file = path

@@ -1,6 +1,7 @@
 // The settings that each node takes from its own file, and that must be the same on all nodes. Every node publishes its
 // values, so that differences between the files become visible.
 
+import Profiles
 import Ascend
 import Base
 import ControlAPI
@@ -15,6 +16,8 @@ extension AgentConfiguration {
             FileSetting("notify", checksum(of: hooks)),
             FileSetting("access.tokens", checksum(of: tokens.sorted())),
             FileSetting("firewall", firewall.rawValue),
+            FileSetting("the file", checksum(of: sharedLines)),
+            FileSetting("the API key", checksum(of: [try? profile.clientKey()].compactMap { $0 })),
         ]
     }
 

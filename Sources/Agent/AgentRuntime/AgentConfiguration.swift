@@ -32,6 +32,10 @@ public struct AgentConfiguration: Sendable {
     var secretDirectory: String
     /// What a deployment may use, besides what this file's own deployment uses.
     var allowed: [AllowList: [String]]
+    var formerDeployments: [Deployment] = []
+    public var allowance: Allowance {
+        Allowance(own: deployment, lists: allowed, former: formerDeployments)
+    }
     public var stateDirectory: String
     public var controlSocket: String
     public var peerPort: UInt16
@@ -59,6 +63,21 @@ public struct AgentConfiguration: Sendable {
     var places: [String: SourceLocation]
     /// Valid entries that look like mistakes, such as names in the profile that are similar to known ones.
     public var warnings: [Diagnostic] = []
+
+    /// The lines that all nodes must have, if `apply` has written the file.
+    var sharedLines: [String] = []
+
+    /// The first line of a file that `apply` has written.
+    public static let header =
+        "# `glm-agent apply` has written this file, and replaces it with the next change."
+    /// Where a node has its file.
+    public static let directory = "/etc/glm-agent"
+
+    /// Whether a line of the file belongs to one node. Such a line is neither compared nor copied.
+    public static func isOwnLine(_ line: String) -> Bool {
+        line.hasPrefix("node:") || line.hasPrefix("join:")
+            || (line.first?.isLetter == true && line.hasSuffix("# only this node"))
+    }
 
     /// The absolute path of the file.
     var path: String {
@@ -176,6 +195,11 @@ extension AgentConfiguration {
             needsSecret: needsSecret, read: read)
         var configuration = try log.result(reader.configuration())
         configuration.warnings = log.warnings
+        if text.hasPrefix(header) {
+            configuration.sharedLines = text.split(separator: "\n").map(String.init).filter {
+                !isOwnLine($0)
+            }
+        }
         return configuration
     }
 }

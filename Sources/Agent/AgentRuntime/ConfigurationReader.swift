@@ -22,7 +22,7 @@ struct ConfigurationReader: SettingsReader {
             "cluster", "nodes", "join", "node", "interface", "secret_file", "state_directory",
             "control_socket", "peer_port", "http_listen", "allow", "ascend_environment",
             "host_tuning", "firewall", "firewall_trusted", "warm_weights", "notify", "access",
-            "host_root",
+            "host_root", "also_allow",
         ] + DeploymentReader.fields
 
     /// The configuration; nil if an error was reported. A wrong field gets its default, so one pass finds all errors.
@@ -43,6 +43,11 @@ struct ConfigurationReader: SettingsReader {
             fields, nodes: nodes, agentPorts: agentPorts)
         let webhooks = fields["notify"].map(Webhook.list) ?? []
         let allowed = allowed(fields["allow"])
+        let former = (fields["also_allow"]?.list(of: "deployments") ?? []).compactMap { entry in
+            entry.fields(DeploymentReader.fields).flatMap {
+                DeploymentReader(root: root, read: read).deployment($0, nodes: nil)
+            }
+        }
         let secretPath = fields["secret_file"].flatMap(path) ?? ""
         let access = AccessPolicy(fields["access"], nodes: nodes?.map(\.node.name) ?? [])
         let warmsWeights = fields["warm_weights"]?.boolean() ?? true
@@ -60,7 +65,7 @@ struct ConfigurationReader: SettingsReader {
             interface: interface, secret: secret,
             secretDirectory: String(
                 secretPath.reversed().drop { $0 != "/" }.dropFirst().reversed()),
-            allowed: allowed,
+            allowed: allowed, formerDeployments: former,
             stateDirectory: fields["state_directory"].flatMap(path) ?? "/var/lib/glm-agent",
             controlSocket: fields["control_socket"].flatMap(path)
                 ?? "/run/glm-agent/agent.sock",
@@ -107,8 +112,9 @@ struct ConfigurationReader: SettingsReader {
             guard let address = address(entry) else { return nil }
             return ConfiguredNode(node: NodeID(address), address: address)
         }
-        let fields = entry.fields(["name", "address", "super_pod"])
+        let fields = entry.fields(["name", "address", "super_pod", "ssh"])
         guard let address = fields?.required("address").flatMap(address) else { return nil }
+        _ = fields?["ssh"]?.string(expected: "[USER@]HOST")
         let superPod = fields?["super_pod"]?.string(expected: "the super pod's ID")
         let name = fields?["name"].map(name) ?? address
         return name.map {

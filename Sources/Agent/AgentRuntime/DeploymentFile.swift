@@ -1,45 +1,66 @@
-// The file that `apply` and `plan --diff` take: a whole agent.yaml, or only the settings of the deployment.
+// The file that `apply` takes: a whole agent.yaml, or only the settings of the deployment. It is read on any machine.
 
 import Base
-public import Host
+import EventLoop
 public import Planning
 public import YAML
 
 /// The deployment in a file.
 public struct DeploymentFile: Sendable {
+    public let path: String
+    public let text: String
     public let deployment: Deployment
     /// Nil if the file names no cluster.
     public let cluster: String?
-    /// The settings in the file that belong to a node. `apply` does not change them.
-    public let nodeSettings: [String]
-    public let root: HostRoot
+    /// Nil if the file has only a deployment.
+    public let whole: AgentConfiguration?
     public let warnings: [Diagnostic]
 
-    /// Reads a file, and the files that it names. A hidden secret in the file keeps the value that it has in the
-    /// deployment in force. Only then is `inForce` called.
-    /// - Throws: a ``ConfigurationError`` with all errors of the file, or the error of `inForce`.
-    public init(_ path: String, ifMissing advice: String, inForce: () throws -> Deployment) throws {
-        let text = try AgentConfiguration.text(of: path, ifMissing: advice)
-        var document = try YAMLNode(parsing: text, file: path)
-        if !document.hiddenValues.isEmpty { document = document.unmasked(from: try inForce().file) }
-        let known = DeploymentReader.fields + ["cluster"]
-        nodeSettings = (document.members ?? []).map(\.name).filter {
-            ConfigurationReader.fields.contains($0) && !known.contains($0)
+    /// The fields of agent.yaml that are the deployment.
+    public static let fields = DeploymentReader.fields
+
+    /// Reads a file, and the files that it names. The path `-` means standard input. A hidden secret in the file keeps the value
+    /// that it has in the cluster. Only then is `wanted` called.
+    /// - Throws: a ``ConfigurationError`` with all errors of the file, or the error of `wanted`.
+    public init(_ path: String, ifMissing advice: String, wanted: () throws -> Deployment?) throws {
+        let isInput = ["-", "/dev/stdin"].contains(path)
+        self.path = isInput ? "-" : path
+        text =
+            isInput
+            ? sequence(state: ()) { _ in readLine(strippingNewline: false) }.joined()
+            : try AgentConfiguration.text(of: path, ifMissing: advice)
+        var document = try YAMLNode(parsing: text, file: self.path)
+        if !document.hiddenValues.isEmpty, let known = try wanted() {
+            document = document.unmasked(from: known.file)
         }
         let log = DiagnosticLog()
         let top = YAMLReader(document, log: log)
-        if nodeSettings.isEmpty {
+        let ofNodes = ConfigurationReader.fields.filter {
+            !(Self.fields + ["cluster"]).contains($0)
+        }
+        if ofNodes.allSatisfy({ document[$0] == nil }) {
             let fields = top.fields(ConfigurationReader.fields)
             let reader = DeploymentReader(root: top, read: readConfigurationFile)
-            cluster = fields?["cluster"]?.string()
+            (cluster, whole) = (fields?["cluster"]?.string(), nil)
             deployment = try log.result(fields.flatMap { reader.deployment($0, nodes: nil) })
-            root = HostRoot("/")
         } else {
             let reader = ConfigurationReader(
                 root: top, needsSecret: false, read: readConfigurationFile)
-            let whole = try log.result(reader.configuration())
-            (deployment, cluster, root) = (whole.deployment, whole.cluster, whole.root)
+            let read = try log.result(reader.configuration())
+            (deployment, cluster, whole) = (read.deployment, read.cluster, read)
         }
         warnings = log.warnings
+    }
+}
+
+extension AgentConfiguration {
+    /// The configuration of another node, from the contents of its agent.yaml and its profile file.
+    /// - Throws: all errors of these files.
+    public init(text: String, file: String = directory + "/agent.yaml", profile: [UInt8])
+        throws(ConfigurationError)
+    {
+        self = try Self.parse(text, file: file, needsSecret: false) { _ in
+            ConfigurationFile(bytes: profile, mode: 0o600)
+        }
     }
 }

@@ -88,8 +88,11 @@ struct DeploymentReader: SettingsReader {
     }
 
     private func keyFile(_ reader: YAMLReader) -> String? {
-        guard absolutePath(reader) != nil else { return nil }
-        return parse(reader, "a path without braces") { $0.contains("{") ? nil : $0 }
+        // The path is a part of the deployment, so it must not depend on the machine that reads the file.
+        parse(reader, "a path without braces") {
+            $0.isEmpty || $0.contains("{")
+                ? nil : $0.hasPrefix("/") ? $0 : "\(AgentConfiguration.directory)/\($0)"
+        }
     }
 
     private func checkKey(_ file: String, of deployment: Deployment, _ reader: YAMLReader) {

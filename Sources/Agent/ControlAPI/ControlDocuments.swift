@@ -142,6 +142,7 @@ public struct OrderBody: Codable, Sendable {
     public var interrupt: Bool?
     /// What the client changes by other means, for `/v1/record`.
     public var text: String?
+    public var maintenance: MaintenanceOrder?
 
     public init(
         group: String? = nil, node: String? = nil, nodes: [String]? = nil, force: Bool? = nil,

@@ -18,7 +18,7 @@ extension ControlServer {
         let propose = { [self] in
             give(actions.map { .propose($0) }, group: body.group, node: body.node, exchange)
         }
-        let isHarmless = ["cordon", "record"].contains(exchange.command)
+        let isHarmless = ["cordon", "record", "maintain"].contains(exchange.command)
         guard isDryRun || actions.count > 1 || !mayInterrupt && !isHarmless else {
             return propose()
         }
@@ -38,9 +38,8 @@ extension ControlServer {
     }
 
     func orderMembers(_ exchange: Exchange) throws {
-        let body: MembersBody = try exchange.body(help: "members add")
-        let command = body.order == .invite ? "members join-token" : "members add"
-        let help = "`glm-agent \(command) --help` explains the arguments"
+        let body: MembersBody = try exchange.body(help: "members")
+        let help = "`glm-agent members join-token --help` explains the arguments"
         guard body.node.isSafeName else {
             throw Rejection(
                 .badRequest,
@@ -116,7 +115,7 @@ extension ControlServer {
 
     /// Shows what a deployment would change. The answer contains the values of environment variables.
     func difference(_ exchange: Exchange) throws {
-        let body: OrderBody = try exchange.body(help: "plan")
+        let body: OrderBody = try exchange.body(help: "apply")
         operate(.compare(try body.requiredDeployment), for: exchange) { answer in
             if case .refused(let refusal) = answer {
                 throw Rejection(.badRequest, refusal.text, refusal.advice)
@@ -208,6 +207,11 @@ extension OrderBody {
         case ("record", _):
             guard let text else { throw Rejection(.badRequest, "\"text\" is missing") }
             return [.record(.external(text))]
+        case ("maintain", _):
+            guard let maintenance else {
+                throw Rejection(.badRequest, "\"maintenance\" is missing")
+            }
+            return [.maintain(maintenance)]
         case ("stop", _): return [.stop(group, strategy)]
         case ("start", _): return [.start(group)]
         case ("restart", let group?): return [.restart(group, strategy)]

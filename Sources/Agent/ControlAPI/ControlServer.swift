@@ -127,7 +127,7 @@ public final class ControlServer {
             "/v1/restart": order, "/v1/stop": order, "/v1/start": order, "/v1/apply": order,
             "/v1/cordon": order, "/v1/uncordon": order, "/v1/drain": order,
             "/v1/members": orderMembers, "/v1/drill": drill, "/v1/diff": difference,
-            "/v1/scale": order, "/v1/notify": notify, "/v1/record": order,
+            "/v1/scale": order, "/v1/notify": notify, "/v1/record": order, "/v1/maintain": order,
         ]
     }
 
@@ -272,11 +272,12 @@ public final class ControlServer {
                 "`glm-agent status` shows what it waits for")
         }
         let asked = try exchange["before"] == "true" ? "\(revisionBefore())" : exchange["revision"]
-        let number = asked ?? "\(state.revision)"
+        let wanted = exchange["wanted"] == "true" ? state.wantedRevision?.number : nil
+        let number = asked ?? "\(wanted ?? state.revision)"
         guard let deployment = UInt64(number).flatMap(state.deployment(ofRevision:)) else {
             throw Rejection(
                 .notFound, "the cluster has no revision \(number)",
-                "`glm-agent deployment history` lists those that it keeps")
+                "`glm-agent deployment --history` lists those that it keeps")
         }
         exchange.answer(deployment)
     }

@@ -28,10 +28,18 @@ public struct ProblemsAnswer: Codable, Sendable {
                     "What to do: switch \(node) off, or reinstall it.",
                 ])
         }
+        if let maintenance = status.maintenance {
+            let title = "A maintenance \(maintenance.isRunning ? "runs" : "is unfinished")"
+            all.append(
+                Problem(
+                    severity: .warning, nodes: maintenance.drained, title: title,
+                    sentences: [maintenance.text]))
+        }
         all += Problem.ofCluster(status)
         let lacksEngine = status.groups.contains { $0.availability.serving == false }
         // If the whole deployment is stopped, the problem of the cluster explains all groups.
         for group in status.allGroups where status.wanted != .stopped && !group.isHandingOver {
+            if status.maintenance?.stopped.contains(group.name) ?? false { continue }
             let answer = WhyAnswer(group, status)
             guard var problem = Problem(answer, group.availability) else { continue }
             // A router without engines is a consequence, and must not look like a second cause.
@@ -102,7 +110,7 @@ extension Problem {
         }
         if !status.quorum.ok { return problem(.error, "\(status.node) has no leader") }
         if status.wanted == .stopped { return problem(.warning, "The deployment is stopped") }
-        if status.service.cause == .fallback {
+        if status.service.cause == .fallback, status.maintenance == nil {
             let remedy =
                 "What to do: when the nodes work, return with the command that `glm-agent status` gives."
             return [

@@ -1,15 +1,20 @@
 // `GET /v1/state`: the replicated state in the encoding of a snapshot. With it, a command can try many orders on a copy,
 // and the agent stays free for its work.
 
-import Base
+public import Base
 import CBOR
 public import ClusterState
 
 public struct StateAnswer: Codable, Sendable {
     /// In hexadecimal digits.
     let cbor: String
+    /// The state above has no credentials, which would tell this.
+    public let revoked: [NodeID]
 
-    init(_ state: ReplicatedState) { cbor = hexadecimal(state.withoutCredentials.encoded) }
+    init(_ state: ReplicatedState) {
+        cbor = hexadecimal(state.withoutCredentials.encoded)
+        revoked = state.roster.departures.filter(\.credential.isRevoked).map(\.node.node)
+    }
 
     public func state() throws -> ReplicatedState {
         let digits = cbor.compactMap(\.hexDigitValue)

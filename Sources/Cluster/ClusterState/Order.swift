@@ -19,6 +19,7 @@ public enum Order: Hashable, Sendable {
     /// Removes all taints of a node.
     case uncordon(NodeID)
     case members(MembersOrder)
+    case maintain(MaintenanceOrder)
     /// Records an order that changes no agreed state, such as a drill.
     case record(RecordedOrder)
 }
@@ -53,6 +54,7 @@ public enum RecordedOrder: Codable, Hashable, Sendable {
     case drill(String, target: String)
     /// A change outside the cluster, in the operator's own words.
     case external(String)
+    case maintenance(Maintenance.Change)
 }
 
 /// Who asked for a change.
@@ -88,6 +90,7 @@ extension ReplicatedState {
         case .restart(let group, let strategy): restart(group, strategy, stamp)
         case .cordon(let node, let kind, let strategy): cordon(node, kind, strategy, stamp)
         case .uncordon(let node): uncordon(node, stamp)
+        case .maintain(let order): apply(order, stamp)
         case .record(let order): note(stamp, .ordered(order))
         }
         return nil

@@ -84,6 +84,7 @@ private struct Table: Sendable {
     static let all: [Table] = [
         row("wanted", \.isWanted),
         row("plan", \.plan) { $0?.validationError },
+        row("maintenance", \.maintenance),
         row("term", \.electedTerm),
         row("leader", \.restartLedger.leader),
         row("present", \.present),

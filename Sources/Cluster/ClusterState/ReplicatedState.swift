@@ -19,6 +19,7 @@ public struct ReplicatedState: Hashable, Sendable {
     public internal(set) var instances: [Instance] = []
     /// Sorted by node.
     public internal(set) var taints: [Taint] = []
+    public internal(set) var maintenance: Maintenance?
     public internal(set) var roster = Roster()
     /// The newest term whose leader is known; 0 before the first.
     public internal(set) var electedTerm: UInt64 = 0

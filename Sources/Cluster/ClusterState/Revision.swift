@@ -94,6 +94,15 @@ extension ReplicatedState {
     /// The newest revision that has served with all its roles. 0 if there is none.
     public var provenRevision: UInt64 { revisions.last(where: \.isProven)?.number ?? 0 }
 
+    /// The deployments that run, are wanted, or would return in a rollback.
+    public var liveDeployments: [Deployment] {
+        let before = revisions.last { $0.isProven && $0.number < revision }
+        let numbers =
+            running.map(\.revision)
+            + [revision, provenRevision, wantedRevision?.number, before?.number].compactMap { $0 }
+        return revisions.filter { numbers.contains($0.number) }.map(\.deployment).uniqued
+    }
+
     /// The strategy of the revision in force.
     var strategy: Strategy { revisions.last?.strategy ?? Strategy() }
 
@@ -164,6 +173,12 @@ extension ReplicatedState {
         for index in groups.indices {
             (groups[index].series, groups[index].isGivenUp) = (FailureSeries(), false)
         }
+    }
+
+    /// Changes to a fallback while the cluster serves, so that the groups finish their requests.
+    mutating func fallBack(to index: Int, _ stamp: Stamp) {
+        guard let fallback = deployment?.fallingBack(to: index) else { return }
+        add(fallback, by: .fallback(of: revision), Strategy(), stamp)
     }
 
     /// Returns to the proven revision.

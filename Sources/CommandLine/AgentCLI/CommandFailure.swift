@@ -3,7 +3,7 @@
 import YAML
 
 /// Why a command cannot continue.
-struct CommandFailure: Error, Hashable, CustomStringConvertible {
+struct CommandFailure: Error, Codable, Hashable, CustomStringConvertible {
     let reason: String
     let whatToDo: String?
     let exitCode: ExitCode
@@ -14,7 +14,7 @@ struct CommandFailure: Error, Hashable, CustomStringConvertible {
     /// Whether the cluster did not decide in time. It may still do so.
     var isUndecided = false
 
-    enum RequestOutcome {
+    enum RequestOutcome: String, Codable {
         case unanswered, refused
         /// The user may not use the socket, or the answer cannot be read. Another attempt cannot help.
         case unusable

@@ -6,7 +6,20 @@ import Base
 /// - Parameter arguments: the arguments after the program's name.
 /// - Returns: the exit code of the process.
 public func runCommandLine(_ arguments: [String]) -> ExitCode {
-    runCommandLine(arguments, on: .standard())
+    runCommandLine(arguments.isEmpty && lacksAgent ? ["run"] : arguments, on: .standard())
+}
+
+/// Whether this machine has the file of a node, and no agent listens.
+private var lacksAgent: Bool {
+    guard let file = try? ConfigurationText(file: defaultConfiguration) else { return false }
+    let socket = (try? file.path("control_socket")) ?? defaultControlSocket
+    do {
+        let _: JSONValue = try ControlClient(socket: socket, timeout: .seconds(2)).get(
+            "/v1/members")
+        return false
+    } catch {
+        return CommandFailure(wrapping: error).exitCode == .noAgent
+    }
 }
 
 func runCommandLine(_ arguments: [String], on console: Console) -> ExitCode {

@@ -1,7 +1,7 @@
 // The exit codes. A number has the same meaning for every command.
 
 /// How a command ended.
-public enum ExitCode: Int32, Hashable, Sendable, CaseIterable {
+public enum ExitCode: Int32, Codable, Hashable, Sendable, CaseIterable {
     case success = 0
     /// The request failed. Standard error says why.
     case failure = 1
@@ -27,7 +27,7 @@ public enum ExitCode: Int32, Hashable, Sendable, CaseIterable {
         case .failure: "the command failed; standard error says why"
         case .usage:
             "the command line or a file has a mistake, or names something that does not exist"
-        case .notReady: "not everything is ready; for doctor: there is an error"
+        case .notReady: "not everything is as wanted; for doctor: there is an error"
         case .noAgent: "no agent answers at the control socket"
         case .targetMissed: "the benchmark missed its published target"
         case .stateDirectory:

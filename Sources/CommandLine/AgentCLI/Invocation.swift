@@ -1,5 +1,6 @@
 // One call of a command: what all commands need to read their arguments and to print their result.
 
+import ClusterState
 import Base
 import ControlAPI
 import EventLoop
@@ -8,7 +9,14 @@ import YAML
 
 struct Invocation {
     let arguments: ParsedArguments
-    let console: Console
+    var console: Console
+    var access: ClusterAccess
+    /// What the user has already seen and accepted for all orders of this command.
+    var accepted: Preview?
+
+    init(arguments: ParsedArguments, console: Console) {
+        (self.arguments, self.console, access) = (arguments, console, ClusterAccess(arguments))
+    }
 
     var isJSON: Bool { arguments.has(.json) }
     var configurationPath: String { arguments[.config] ?? defaultConfiguration }
@@ -19,10 +27,9 @@ struct Invocation {
     /// The first positional argument of a command that requires one.
     var subject: String { arguments.positional(0) ?? "" }
 
-    /// The client for the agent that the command line or the environment names.
+    /// The client for the agent that the command line, the environment or a file names.
     var control: ControlClient {
-        let named = currentEnvironment()[socketVariable] ?? ""
-        var client = ControlClient(socket: arguments[.socket] ?? named.or(defaultControlSocket))
+        var client = access.client
         if !arguments.has(.watch) { client.onWaiting = console.complain }
         return client
     }

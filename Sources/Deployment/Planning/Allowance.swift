@@ -23,14 +23,21 @@ public struct Allowance: Sendable {
     private let own: Deployment
     private let lists: [AllowList: [String]]
 
-    public init(own: Deployment, lists: [AllowList: [String]] = [:]) {
+    /// Deployments of earlier files. Only exactly these and their fallbacks may still start.
+    private let former: [Deployment]
+
+    public init(own: Deployment, lists: [AllowList: [String]] = [:], former: [Deployment] = []) {
         self.own = own
         self.lists = lists
+        self.former = former + former.flatMap { $0.fallbacks.indices.compactMap($0.fallingBack) }
     }
+
+    /// The deployments that the file spells out.
+    public var deployments: [Deployment] { [own] + former }
 
     /// Why the file of that node does not allow the deployment. Nil if it allows it.
     public func objection(to deployment: Deployment, on node: NodeID) -> Objection? {
-        guard deployment != own else { return nil }
+        guard deployment != own, !former.contains(deployment) else { return nil }
         let profiles = deployment.profiles
         for profile in profiles {
             do {

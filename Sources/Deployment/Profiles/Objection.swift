@@ -21,7 +21,7 @@ public enum Objection: Codable, Hashable, Sendable {
         switch self {
         case .unlisted(let entry, let list, let node):
             "the file of \(node) does not allow `\(entry)`. Add it to "
-                + "`allow.\(list.rawValue)` in the files of all nodes, with `glm-agent config push`"
+                + "`allow.\(list.rawValue)` in the files of all nodes"
         case .invalidProfile(let name, let error): "the profile \(name) cannot be read: \(error)"
         case .unprotected(let name, let node):
             "the deployment removes or changes the `\(name)` that the file of \(node) has. Keep it, "

@@ -46,6 +46,7 @@ struct OrderAdmission: ClusterReader {
         case .apply(let deployment, _):
             tooLarge(order, limitBytes: 256 << 10) ?? notAllowed(deployment)
                 ?? mismatch(of: deployment)
+        case .maintain: tooLarge(order, limitBytes: 256 << 10)
         case .record, .members: tooLarge(order, limitBytes: 2000)
         case .restart(let group, _), .stop(let group?, _), .start(let group?): unknown(group)
         default: nil

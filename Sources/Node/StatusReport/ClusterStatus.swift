@@ -47,6 +47,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var rollout: Rollout?
     /// The last change, if the cluster has undone it.
     public var undone: UndoneChange?
+    /// Nil unless `glm-agent maintain` runs, or has stopped early.
+    public var maintenance: Maintenance?
     /// How fast requests are answered, and where they wait. Nil while no engine group serves.
     public var traffic: TrafficStatus?
 
@@ -68,6 +70,23 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         /// The nodes that report it. Empty for a note about the cluster.
         public var nodes: [String] = []
         public var text: String
+    }
+
+    /// The progress of `glm-agent maintain`.
+    public struct Maintenance: Codable, Hashable, Sendable {
+        /// False if the command has failed, or has disappeared.
+        public var isRunning: Bool
+        public var nodes: [String]
+        public var done: [String]
+        /// The nodes and the groups that it has taken out of service.
+        public var drained: [String]
+        public var stopped: [String]
+
+        init(_ agreed: ClusterState.Maintenance) {
+            isRunning = agreed.renewedAt != nil
+            (nodes, done) = (agreed.nodes.map(\.name), agreed.done.map(\.name))
+            (drained, stopped) = (agreed.turns.map(\.node.name), agreed.stopped.map(\.name))
+        }
     }
 
     /// The progress of the orders that replace groups.

@@ -54,7 +54,7 @@ struct StatusReport: NodePart {
             ready: reasons.isEmpty, serving: serving(judge), service: serviceStatus(judge),
             lossCosts: leaderView.lossCosts, reasons: reasons.map(\.text),
             notes: rankedNotes, rollout: rollout.map { ClusterStatus.Rollout($0) },
-            undone: undone, traffic: traffic)
+            undone: undone, maintenance: state.maintenance.map { .init($0) }, traffic: traffic)
     }
 
     /// Why each rank of the plan is on its node. Nil before the first plan.

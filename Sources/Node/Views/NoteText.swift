@@ -48,11 +48,11 @@ extension NodeNote {
         case .planWaits(let wait): "no new plan can be made: \(wait.text)"
         case .deploymentDifference(let file, let settings, let more):
             "on \(node) in \(settings.joined(separator: ", "))\(more > 0 ? " and \(more) more" : ""). "
-                + "To compare them, run there: glm-agent plan --diff \(file)"
+                + "To compare them, run there: glm-agent apply --dry-run \(file)"
         case .nodesDifference(let differences):
             "its file differs from the cluster: it \(differences.map(\.text).joined(separator: ", ")); "
                 + "the cluster uses the agreed nodes: make "
-                + "`nodes` the same, or use `glm-agent members add` and `remove`"
+                + "`nodes` the same, for example with `glm-agent apply`"
         case .settingsDifference(let differences, let leader): Self.text(of: differences, leader)
         case .unreachable(let nodes):
             "\(nodes.names) \(nodes.count == 1 ? "does" : "do") not reach \(node), which "
@@ -118,7 +118,7 @@ extension NodeNote {
         let values = differences.map { "\($0.name) is \($0.here) here and \($0.there) there" }
         return "its file has other settings than that of \(leader), which leads: "
             + values.joined(separator: ", ")
-            + "; every leader uses its own file: make them the same on every node, then restart the agents"
+            + "; run `glm-agent apply` again, or make the files the same and restart the agents"
     }
 
     private static func text(of kind: String, _ line: String, _ frame: String?, _ count: Int)

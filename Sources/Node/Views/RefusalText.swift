@@ -71,7 +71,7 @@ extension Refusal {
             "\(node) is still the only voter: wait until `glm-agent members` shows a second voter"
         case .enoughVoters(let node, let voters):
             "\(voters.count) nodes vote already (\(voters.names)), and more would not be safer: for \(node) to "
-                + "vote, demote another voter (glm-agent members demote NODE)"
+                + "vote, demote another voter"
         case .notVoter(let node, let voters):
             "\(node) does not vote, and only a voter can lead; the voters are \(voters.names)"
         case .cannotLead(let node): "the agent of \(node) is not there: it cannot lead"
@@ -109,7 +109,8 @@ extension Refusal {
         case .deposed, .noAnswer, .noMajority:
             "`glm-agent events` shows whether it was done; then try again"
         case .tooLarge: "shorten its names and texts, or the profile"
-        case .notAllowed: "push the present file with this entry, and then repeat this command"
+        case .notAllowed:
+            "`glm-agent apply` with a whole agent.yaml, and without --socket, changes these files"
         case .tooManyDecodeRanks:
             "use fewer decode groups, or first change to a MemFabric without this limit"
         case .rosterFull: "give the node the name of a removed node"
@@ -124,11 +125,12 @@ extension Refusal {
 
 extension OutsideCluster {
     var text: String {
-        let add = "on a node of the cluster: glm-agent members add \(node) \(address ?? "ADDRESS")"
+        let add =
+            "with `glm-agent apply` and a file that lists it, or with `glm-agent members join-token \(node) \(address ?? "ADDRESS")`"
         return wasRemoved
             ? "this node was removed from the cluster: stop its agent for good "
                 + "(systemctl disable --now glm-agent), or take it in again, \(add)"
-            : "this node waits to be added to the cluster; \(add)"
+            : "this node waits to be added to the cluster, \(add)"
     }
 }
 

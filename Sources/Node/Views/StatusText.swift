@@ -176,3 +176,14 @@ extension StatusReport {
             ? "no report from the agent of \(node) yet" : "the agent of \(node) is out of reach"
     }
 }
+
+extension ClusterStatus.Maintenance {
+    public var text: String {
+        let parts = [("drained", drained), ("stopped", stopped)].filter { !$1.isEmpty }
+            .map { "; \($0): \($1.joined(separator: ", "))" }
+        return "\(done.count) of \(nodes.count) nodes are done" + parts.joined()
+            + (isRunning
+                ? ""
+                : ". It has stopped early. Repeat the command, or end it: glm-agent maintain --cancel")
+    }
+}

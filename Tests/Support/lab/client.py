@@ -92,8 +92,8 @@ class Client:
     `chats` has the results in the order of their ends. `url` may be changed at any time.
     """
 
-    def __init__(self, url, questions=(Question(),), users=None, pause=0.5, timeout=15):
-        self.url, self.chats = url, []
+    def __init__(self, url, questions=(Question(),), users=None, pause=0.5, timeout=15, headers=()):
+        self.url, self.chats, self._headers = url, [], headers
         self._questions, self._users, self._pause, self._timeout = itertools.cycle(questions), users, pause, timeout
         self._is_over = threading.Event()
         self._pool = concurrent.futures.ThreadPoolExecutor(1000)
@@ -121,4 +121,4 @@ class Client:
             self._is_over.wait(self._pause)
 
     def _chat(self):
-        self.chats.append(chat(self.url, next(self._questions), timeout=self._timeout))
+        self.chats.append(chat(self.url, next(self._questions), timeout=self._timeout, headers=self._headers))

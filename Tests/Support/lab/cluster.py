@@ -67,6 +67,10 @@ class Node:
         status, text = ask(f"http://agent{path}", unix_socket=self.socket, timeout=timeout)
         return text if status == 200 else None
 
+    def order_member(self, order, node, address=None):
+        """Gives an order about a member, as `apply` and `maintain` do. Returns the status and the text of the answer."""
+        return ask("http://agent/v1/members", {"order": order, "node": node, "address": address}, unix_socket=self.socket, timeout=20)
+
     def status(self, timeout=10):
         """Empty if the agent does not answer."""
         return json.loads(self.get("/v1/status", timeout) or "{}")

@@ -75,13 +75,17 @@ class NodesTest(unittest.TestCase):
         return name
 
     @classmethod
-    def start(cls, *words, nodes=None, under=()):
-        """Starts a command on the operator's machine."""
-        names = nodes or ",".join(node.name for node in cls.nodes)
+    def start(cls, *words, nodes=None, under=(), stdin=subprocess.DEVNULL):
+        """Starts a command on the operator's machine, in the directory of its files."""
         return subprocess.Popen(
-            [*under, PROGRAM, *words, "--ssh", "ssh -F ssh", "--nodes", names],
-            cwd=cls.directory, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-            text=True, start_new_session=True)
+            [*under, PROGRAM, words[0], *(["--nodes", nodes] if nodes else []), *words[1:]], env=os.environ | {"GLM_AGENT_SSH": "ssh -F ssh"},
+            cwd=cls.directory, stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True)
+
+    @classmethod
+    def install(cls, *archives):
+        """Makes a cluster of all nodes, with the rehearsal engine."""
+        cls.glm("init", *(node.name for node in cls.nodes), "--engine", "rehearsal", "--model", "/data/m")
+        return cls.glm("apply", "-y", "agent.yaml", *archives)
 
     @classmethod
     def glm(cls, *words, code=0, says=(), **options):

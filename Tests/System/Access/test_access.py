@@ -84,16 +84,17 @@ class Roles(AccessTest):
         self.assertIn("node-9 has an open join token", listed)
         self.assertNotIn(re.search("glm-join-(.{16})", invitation)[1], listed)
         for answer in "its join token is withdrawn", "has no open join token":
-            self.assertIn(answer, self.command("members withdraw-token node-9").stdout)
+            self.assertIn(answer, self.cluster[1].order_member("uninvite", "node-9")[1])
         self.assertEqual(json.loads(self.command("members --json --confirmed").stdout)["join_tokens"], [])
         self.assertEqual(self.command("members remove node-9").returncode, 0)
 
         follower = next(node.name for node in self.nodes if node.name != self.status()["leader"])
         url = f"http://{self.cluster[follower].address}:7601/"
         self.assertIn("token alice has the role read", self.command("cordon node-4", url, reader).stdout)
-        for order in "cordon node-4", "drill kill-shard decode-0/1 --yes", f"members lead {follower}":
+        for order in "cordon node-4", "drill kill-shard decode-0/1 --yes":
             done = self.command(order, url, changer)
             self.assertEqual(done.returncode, 0, done.stdout)
+        self.text(follower, "/v1/members", {"order": "lead", "node": follower}, changer)
         events = self.command("events", follower).stdout
         for text in "cordons node-4", "the drill kill-shard decode-0/1", f"that {follower} leads":
             self.assertRegex(events, rf"{text}.* \(asked by token ci on {follower}\)")
@@ -121,7 +122,7 @@ class Roles(AccessTest):
         for log in self.directory.glob("node-?/state/shards/decode-0*/log/engine.log"):
             with log.open("a") as file:
                 file.write(FAILURE * 3)
-        self.assertRegex(check("/v1/status", "/v1/why", "/v1/problems")["node-1", "/v1/status"], "times: .*tokenize")
+        self.assertRegex(check("/v1/status", "/v1/why", "/v1/problems")["node-1", "/v1/status"], r"times, at \S+ in tokenize")
         self.assertEqual(self.command("drill kill-shard decode-0/1 --yes").returncode, 0)
         wait_for("the restart", lambda: self.receivers.events("all", kind="ready", group="decode-0", generation=2))
         shown = json.loads(check("/v1/status", "/v1/why", "/v1/events")["node-1", "/v1/why"])["last_failure"]["diagnosis"]
@@ -218,13 +219,13 @@ class Secrets(AccessTest):
         url = f"http://{self.cluster[1].address}:7601"
         texts = {"drill": self.command("drill kill-shard decode-0/1 --yes", url, token).stdout}
         write(self.directory / "new.yaml", self.cluster[1].file.read_text().replace("PLANTED-api", "PLANTED-new-api"))
-        texts["difference"] = self.command("plan --diff new.yaml").stdout
+        texts["difference"] = self.command("apply --dry-run new.yaml").stdout
         self.assertIn("<secret>", texts["difference"])
         applied = self.command("apply new.yaml --yes --at-once")
         self.assertEqual(applied.returncode, 0, applied.stdout)
         self.wait_until_ready()
         for line in ["status", "members", "plan", "events", "events --restarts", "why", "why decode-0 -v", "top", "doctor",
-                     "inventory", "notify", "deployment", "deployment history"]:
+                     "inventory", "notify", "deployment", "deployment --history"]:
             texts[line] = self.command(line).stdout + self.command(f"{line} --json").stdout
         texts["metrics"], texts["messages"] = self.get("/metrics"), str(self.receivers.messages)
         self.assertIn("asked by token ci", texts["messages"])

@@ -213,6 +213,11 @@ def set_clocks_back(test, nodes):
 
 def order(test, *words, seconds=ORDER_SECONDS):
     """Gives an order to an agent that nothing happens to, and returns what was printed."""
+    if words[0] == "members":
+        status, text = test.bystander().order_member(*words[1:])
+        if status != 200:
+            raise Refused(f"{' '.join(words)}: {text}")
+        return text
     try:
         result = test.bystander().glm(*words, check=False, timeout=seconds)
     except subprocess.TimeoutExpired as error:

@@ -57,7 +57,7 @@ class UnderSystemd(NodesTest):
             "preflight": "off",  # The SGLang of the image has no parser.
             "profile": "glm-5.1-w4a8-16p-in3k5-out1k5-50ms", "nodes": [node.address for node in self.nodes],
             "engine": {"image": IMAGE, "docker_options": options + [f"--device=/dev/null:/dev/{n}" for n in devices]}}
-        self.glm("install", "-y", "--config", self.write("agent.yaml", json.dumps(settings)))
+        self.glm("apply", "-y", self.write("agent.yaml", json.dumps(settings)))
         podman.sh("glm-agent wait ready --timeout 2m")
         for node, expected in [(docker, "yes"), (podman, "no")]:
             self.assertEqual(node.sh("systemctl show --value --property NoNewPrivileges glm-agent").strip(), expected)

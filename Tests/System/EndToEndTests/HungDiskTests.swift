@@ -30,7 +30,7 @@ extension EndToEnd {
                 try cluster.wait(for: "adopted", on: victim) {
                     $0.isReady && $0.members.values.allSatisfy { $0 == "alive" }
                 }
-                let lead = try cluster.ask(witness, ["members", "lead", victim.name])
+                let lead = try cluster.order("lead", victim, on: witness)
                 #expect(lead.code == 0, "\(lead.output)")
                 try cluster.wait(for: "its lead", on: witness) { $0.leader == victim.name }
 

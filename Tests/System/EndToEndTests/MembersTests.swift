@@ -41,16 +41,14 @@ extension EndToEnd {
                     let (code, text) = try cluster.ask(new, ["status"])
                     return code == 3 && text.contains("waits to be added to the cluster")
                 }
-                let add = ["members", "add", new.name, new.address]
-                let (code, text) = try cluster.ask(first, add)
+                let (code, text) = try cluster.order("add", new, on: first)
                 #expect(code == 0, "\(text)")
                 try cluster.wait(for: "node-5 to vote") {
                     roles(cluster, first)?["node-5"] == "voter"
                 }
-                let again = try cluster.ask(first, add)
+                let again = try cluster.order("add", new, on: first)
                 #expect(again.0 == 0 && again.1.contains("nothing changes"), "\(again.1)")
-                let elsewhere = try cluster.ask(
-                    first, ["members", "add", new.name, "127.0.0.99"])
+                let elsewhere = try cluster.order("add", new, at: "127.0.0.99", on: first)
                 #expect(elsewhere.0 == 1, "\(elsewhere.1)")
 
                 // A node that serves can be removed only by force.
@@ -110,8 +108,7 @@ extension EndToEnd {
                 try Files.removeTree("\(reborn.directory)/consensus")
                 try joining(cluster, reborn)
                 try cluster.start(reborn)
-                let (code, text) = try cluster.ask(
-                    survivor, ["members", "add", reborn.name, reborn.address])
+                let (code, text) = try cluster.order("add", reborn, on: survivor)
                 #expect(code == 0, "\(text)")
                 let after = try cluster.wait(for: "ready on two") {
                     $0.isReady && $0.groups.first?.pids.contains(nil) == false

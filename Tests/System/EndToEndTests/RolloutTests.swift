@@ -26,7 +26,7 @@ extension EndToEnd {
             try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()
                 let file = try changedFile(cluster)
-                let shown = try cluster.ask(cluster.nodes[1], ["plan", "--diff", file])
+                let shown = try cluster.ask(cluster.nodes[1], ["apply", "--dry-run", file])
                 #expect(shown.code == 0, "\(shown.output)")
                 for part in [
                     "prefill-0 is unchanged", "decode-0 changes (generation 2)",
@@ -64,15 +64,18 @@ extension EndToEnd {
                 let calm = try cluster.status(cluster.nodes[1])
                 #expect(calm.launches == after.launches)
                 #expect(!calm.notes.contains { $0.contains("differs from") }, "\(calm.notes)")
-                let again = try cluster.ask(cluster.nodes[1], ["plan", "--diff", file])
+                let again = try cluster.ask(cluster.nodes[1], ["apply", "--dry-run", file])
                 #expect(again.output.contains("no group starts or ends"))
+                let compare = ["apply", "--dry-run", "--exit-code", file]
+                #expect(try cluster.ask(cluster.nodes[1], compare).code == 0)
 
                 let undone = try cluster.ask(cluster.nodes[3], ["apply", "--undo", "--yes"])
                 #expect(undone.code == 0, "\(undone.output)")
                 let back = try cluster.waitUntilReady()
                 #expect(back.group("decode-0")?.generation == 3)
                 #expect(back.group("prefill-0") == before.group("prefill-0"))
-                let changed = try cluster.ask(cluster.nodes[1], ["plan", "--diff", file])
+                let changed = try cluster.ask(cluster.nodes[1], compare)
+                #expect(changed.code == 3)
                 #expect(changed.output.contains("+ GLM_REHEARSAL_MARK=7"), "\(changed.output)")
             }
         }
@@ -95,7 +98,7 @@ extension EndToEnd {
                 #expect(try apply(edited).contains("no group starts or ends"))
                 #expect(try cluster.ask(node, ["apply", "--revision", "1"]).code == 0)
                 #expect(try cluster.ask(node, ["deployment"]).output == printed)
-                let history = try cluster.ask(node, ["deployment", "history"]).output
+                let history = try cluster.ask(node, ["deployment", "--history"]).output
                 for part in ["the file on", "timing.load_limit: 1m -> 2m", "back to revision 1"] {
                     #expect(history.contains(part), "\(part): \(history)")
                 }

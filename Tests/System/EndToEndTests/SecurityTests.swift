@@ -222,7 +222,7 @@ extension EndToEnd {
                 let before = try cluster.waitUntilReady()
                 let (first, taken) = (cluster.nodes[0], cluster.nodes[3])
                 try cluster.wait(for: "node-4 to lead") {
-                    try cluster.ask(first, ["members", "lead", taken.name]).code == 0
+                    try cluster.order("lead", taken, on: first).code == 0
                 }
                 try cluster.wait(for: "the leader") { $0.leader == taken.name }
                 let revoke = try cluster.ask(first, ["members", "revoke", taken.name])
@@ -231,7 +231,7 @@ extension EndToEnd {
                     $0.reasons.first == "node-4 is revoked"
                 }
                 #expect(
-                    try cluster.ask(first, ["members", "add", taken.name, taken.address]).code == 1)
+                    try cluster.order("add", taken, on: first).code == 1)
 
                 try cluster.end(taken, signal: SIGTERM)
                 try cluster.removeState(of: taken)

@@ -31,8 +31,14 @@ extension EndToEnd {
                 let missing = "the directory of the weights is missing: \(new)"
                 let apply = try cluster.begin(["apply", file, "--yes", "--socket", node.socket])
                 #expect(try apply.exitCode() != 0)
-                #expect(try cluster.ask(node, ["status", "--json"]).output.contains(missing))
                 #expect(apply.output.contains(missing), "\(apply.output)")
+                #expect(apply.errorOutput.contains("is taken back"), "\(apply.errorOutput)")
+                #expect(try cluster.ask(node, ["deployment"]).output.contains(old))
+
+                #expect(try cluster.ask(node, ["apply", file, "--yes", "--no-wait"]).code == 0)
+                try cluster.wait(for: "the finding") {
+                    try cluster.ask(node, ["status", "--json"]).output.contains(missing)
+                }
                 let doctor = try cluster.begin(["doctor", "--json", "--socket", node.socket])
                 _ = try doctor.exitCode()
                 #expect(doctor.output.contains(missing), "\(doctor.output)")

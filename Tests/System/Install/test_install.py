@@ -1,4 +1,4 @@
-"""`install`, `upgrade`, `config` and `weights copy` with the real program. `Tests/run install` runs these tests."""
+"""The files of the nodes, `upgrade` and `weights` with the real program. `Tests/run install` runs these tests."""
 
 import json
 import os
@@ -40,62 +40,6 @@ class Unit(unittest.TestCase):
         self.assertEqual([name for name in named if not any(name in line for line in marked)], [])
 
 
-class NewNodes(NodesTest):
-    count = 5
-    on_loopback = False
-    four = "node-1,node-2,node-3,node-4"
-
-    def test_a_node_that_fails_its_check_stops_the_installation_on_all_nodes(self):
-        def refused(*words, **options):
-            self.glm("install", "--engine", "rehearsal", *words, **{"code": 1, **options})
-            self.assertEqual(self.everywhere("find /usr/local /etc -name 'glm-agent*'"), [""] * 5)
-
-        refused("-y", nodes="node-1,visitor@node-2,127.0.0.9", says=["node-2: sudo: a password", "127.0.0.9: ssh:"])
-        refused("-y", nodes="node-1,node-2", says=["cannot be placed"])
-        refused("-y", nodes=self.four + "=198.18.0.99", says=[f"node-4: {FILE}", "none of the configured nodes"])
-        refused(says=["nothing was done", "--yes"])
-        refused("--dry-run", code=0, says=[f"create {SECRET}", "start the agent"])
-        self.glm("install", "--dry-run", "--engine", "{image: a/sglang:1}", says=["the image a/sglang:1 is not available"])
-
-    def test_one_command_makes_a_cluster_and_a_second_run_changes_only_what_differs(self):
-        first, fifth = self.nodes[0], self.nodes[4]
-        command = ["install", "-y", "--engine", "rehearsal", "--model", "/data/m"]
-        trace = ["strace", "--seccomp-bpf", "-fvs", "99999", "-e", "execve", "-o", "trace"]
-        output = self.glm(*command, nodes=self.four, under=trace, says=["quorum    yes"])
-        first.sh("glm-agent wait ready --timeout 2m")
-        secret, calls = first.sh(f"cat {SECRET}"), (self.directory / "trace").read_text()
-        self.assertIn("BatchMode", calls)
-        self.assertNotIn(secret, output + calls)
-        state = f"{INSTALLED}; cat {SECRET}; stat -c '%a %U' {SECRET}; systemctl is-enabled glm-agent"
-        for node in self.nodes[:4]:
-            self.assertEqual(node.sh(state), f"{first.sh(INSTALLED)}\n{secret}\n600 root\nenabled")
-
-        agents = self.agents()
-        self.glm(*command, nodes=self.four, says=["nothing to change", "ready     yes"])
-        first.sh(f"rm {SECRET}; systemctl disable glm-agent")
-        self.glm("install", "-y", nodes=self.four, says=[f"node-1:\n  create {SECRET}\n  restart the agent\n  enable"])
-        self.assertEqual(first.sh(state), self.nodes[1].sh(state))
-        self.assertEqual(self.agents()[1:], agents[1:])
-
-        # The fifth node has the program of a package, and joins later.
-        shutil.copy(PROGRAM, fifth.path("/usr/bin/glm-agent"))
-        fifth.sh("export PATH=/usr/sbin:/usr/bin; cd /tmp; mkdir -p p/DEBIAN; printf '%s\\n' 'Package: glm-agent' 'Version: 1' "
-                 "'Architecture: all' >p/DEBIAN/control; dpkg-deb --build p; dpkg --install p.deb")
-        unit = "/etc/systemd/system/glm-agent.service"
-        fifth.path(unit).write_text(first.path(unit).read_text().replace("/usr/local/", "/usr/"))
-        text = self.glm("config", "show").replace("\nnodes:\n", "\nnodes:\n  - {name: node-5, address: 198.18.0.5}\n")
-        add = "glm-agent members add node-5 198.18.0.5"
-        command = ["install", "-y", "--config", self.write("five.yaml", text)]
-        self.glm(*command, nodes="node-5", code=1, says=["no secret was created"])
-        self.glm(*command, says=["node-5 keeps the program", add])
-        self.assertIn("\njoin: true", fifth.sh(f"cat {FILE}"))
-        first.sh(add)
-        wait_for("node-5 to join", lambda: fifth.status()["ready"])
-        wheel = f"glm_agent-7-py3-none-linux_{platform.machine()}.whl"
-        self.glm("upgrade", "-y", wheel, code=1, says=[
-            "a package owns the program on node-5", "dpkg --install", f"<glm-agent-7-linux-{platform.machine()}.deb"])
-
-
 class ServingCluster(NodesTest):
     """After each test, the engines must be the same processes as before."""
 
@@ -103,7 +47,7 @@ class ServingCluster(NodesTest):
     def setUpClass(cls):
         super().setUpClass()
         cls.write("profile.yaml", run(PROGRAM, "profiles", "show", "glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms").stdout)
-        cls.glm("install", "-y", "--config", cls.write("agent.yaml", CONFIGURATION))
+        cls.glm("apply", "-y", cls.write("agent.yaml", CONFIGURATION))
 
     def setUp(self):
         self.engines = self.ready_engines()
@@ -148,7 +92,7 @@ class ServingCluster(NodesTest):
         self.temporarily(self.nodes[3], f"echo 'echo other' >{uname}; chmod +x {uname}", f"rm {uname}")
         self.glm("upgrade", "-y", code=2, says=["node-4 is other", "linux-other.tar.gz"])
         archives = [self.archive("2"), self.archive("2", "other")]
-        self.glm("upgrade", "-y", *archives, says=["ready     yes"])
+        self.glm("upgrade", "-y", *archives, says=["done: the program is on 4 nodes"])
         for node, architecture in zip(self.nodes, [platform.machine()] * 3 + ["other"]):
             node.sh(f"tail -c 50 /proc/{node.agent()}/exe | grep -q 2-linux-{architecture}")
         starts = self.everywhere("systemctl show --value -p ExecMainStartTimestampMonotonic glm-agent")
@@ -205,75 +149,44 @@ class ServingCluster(NodesTest):
 
     # The configuration
 
-    def shown(self):
-        return self.glm("config", "show", "node-1")
-
     def give_key(self, node, user="root"):
         """Lets a user of this node log in to the other nodes."""
         self.temporarily(node, f"mkdir ~{user}/.ssh", f"rm -r ~{user}/.ssh")
         shutil.copy(self.directory / "key", node.path(node.sh(f"echo ~{user}/.ssh/id_ed25519")))
         node.sh(f"chown -R {user} ~{user}/.ssh")
 
-    def test_config_push_from_a_node_restarts_its_agent_too_and_keeps_the_own_lines_and_mode_of_others(self):
+    def test_apply_from_a_node_restarts_its_agent_too_and_keeps_the_own_lines_and_mode_of_others(self):
         first, agents, own = self.nodes[0], self.agents(), "interface: lo # only this node"
+        self.addCleanup(self.glm, "apply", "-y", "agent.yaml")
         self.give_key(first)
         shutil.copy(self.directory / "known", first.path("/root/.ssh/known_hosts"))
         self.nodes[2].sh(f"echo '{own}' >>{FILE}; chmod 600 {FILE}")
         self.nodes[3].sh(f"chmod 644 {FILE}")
-        self.glm("config", "diff", says=["node-1, node-2, node-3, node-4:\n  no difference"])
-        first.sh(f"echo 'timing: {{stop_grace: 21s}}' >>{FILE}")
-        self.glm("config", "diff", code=3, says=["node-1:\n  no difference", "stop_grace: 21s"])
-        first.sh("glm-agent config push --yes && glm-agent config diff")
-        self.glm("config", "show", "node-3", says=[own, "node: node-3", "stop_grace: 21s"])
+        first.sh(f"echo 'warm_weights: false' >>{FILE}; glm-agent apply --yes {FILE}")
+        for line in own, "node: node-3", "warm_weights: false":
+            self.assertIn(line, self.nodes[2].sh(f"cat {FILE}"))
         self.assertEqual(self.everywhere(f"stat -c %a {FILE}"), ["640", "640", "600", "640"])
         self.assertFalse([old for old, new in zip(agents, self.agents()) if old == new])
-        self.assertRegex(first.sh("glm-agent events"), r"orders `config push` for node-.* \(asked by user .*root on node-1\)")
+        self.assertRegex(first.sh("glm-agent events"), r"orders `apply` for node-.* \(asked by user .*root on node-1\)")
 
-    def test_config_push_refuses_a_mistake_and_another_secret(self):
-        before = self.everywhere(INSTALLED)
-        self.glm("config", "push", "-y", self.write("new.yaml", self.shown() + "peer_prot: 1\n"), code=1, says=["peer_port"])
-        self.temporarily(self.nodes[2], f"cp -p {SECRET} /tmp; echo x >>{SECRET}", f"mv /tmp/secret {SECRET}")
-        output = self.glm("config", "diff", code=3, says=["node-3:\n  the secret is different"])
-        self.assertNotIn(self.nodes[0].sh(f"cat {SECRET}"), output)
-        self.glm("config", "push", "-y", "agent.yaml", code=1, says=["the secret is different on node-3"])
-        self.assertEqual(self.everywhere(INSTALLED), before)
-
-    def test_config_push_keeps_a_secret_that_only_the_new_file_names(self):
-        node, other = self.nodes[2], f"{SECRET}-2"
+    def test_apply_refuses_a_mistake_and_another_secret(self):
+        node, other, before = self.nodes[2], f"{SECRET}-2", self.everywhere(INSTALLED)
+        self.glm("apply", "-y", self.write("new.yaml", CONFIGURATION + "peer_prot: 1\n"), code=2, says=["new.yaml:12:", "peer_port"])
         self.temporarily(node, f"echo another >{other}", f"rm {other}")
-        file = self.write("new.yaml", self.shown().replace(SECRET, other))
-        self.glm("config", "push", "-y", file, code=1, says=["the secret is different on node-3"])
-        self.assertEqual(node.sh(f"cat {other}"), "another")
+        output = self.glm("apply", "-y", self.write("new.yaml", CONFIGURATION.replace(SECRET, other)), code=1,
+                          says=["the secret is different on node-3"])
+        self.assertNotIn(self.nodes[0].sh(f"cat {SECRET}"), output)
+        self.assertEqual((node.sh(f"cat {other}"), self.everywhere(INSTALLED)), ("another", before))
 
-    def test_config_push_copies_the_api_key_and_shows_it_nowhere(self):
-        first, path, key = self.nodes[0], "/etc/glm-agent/api-key", "a-key-for-clients-0123456789"
-        self.addCleanup(self.everywhere, f"rm -f {path}")
-        self.addCleanup(self.glm, "config", "push", "-y", self.write("old.yaml", self.shown()))
-        self.give_key(first)
-        shutil.copy(self.directory / "known", first.path("/root/.ssh/known_hosts"))
-        first.sh(f"(umask 077; echo {key} >{path}); echo 'api_key_file: {path}' | cat {FILE} - >/tmp/new.yaml")
-        self.assertNotIn(key, first.sh("glm-agent config push --yes /tmp/new.yaml 2>&1"))
-        self.assertEqual(self.everywhere(f"stat -c '%a %U' {path}; cat {path}"), [f"600 root\n{key}"] * 4)
+    def test_the_preview_hides_keys(self):
+        file = self.write("new.yaml", CONFIGURATION + "warm_weights: false\n# HF_TOKEN: abcdefgh\n")
+        self.assertNotIn("abcdefgh", self.glm("apply", file, "--dry-run", "--exit-code", code=3, says=["HF_TOKEN: <secret>"]))
 
-    def test_config_diff_hides_keys(self):
-        file = self.write("new.yaml", self.shown() + "# HF_TOKEN: abcdefgh\n")
-        self.assertNotIn("abcdefgh", self.glm("config", "diff", file, code=3, says=["HF_TOKEN: <secret>"]))
-
-    def test_config_push_is_undone_if_the_agent_runs_but_finds_no_majority(self):
-        before, file = self.everywhere(INSTALLED), self.write("new.yaml", self.shown() + "peer_port: 7700\n")
-        output = self.glm("config", "push", "-y", "--timeout", "20s", file, code=1, says=["the change was undone"])
+    def test_apply_is_undone_if_the_agent_runs_but_finds_no_majority(self):
+        before, file = self.everywhere(INSTALLED), self.write("new.yaml", CONFIGURATION + "peer_port: 7700\n")
+        output = self.glm("apply", "-y", "--timeout", "20s", file, code=1, says=["the change was undone"])
         self.assertRegex(output, r"ends with:\n +\d{4}-")
-        self.assertNotIn("remains running", output)
         self.assertEqual(self.everywhere(INSTALLED), before)
-
-    def test_config_push_leaves_the_deployment_to_apply(self):
-        file = self.write("new.yaml", self.shown() + "overrides: {roles: {decode: {environment: {A: 1}}}}\n")
-        self.glm("config", "push", "-y", file)
-        wait_for("the note", lambda: f"glm-agent plan --diff {FILE}" in self.nodes[0].sh("glm-agent status"))
-        self.assertEqual(self.ready_engines(), self.engines)
-        self.nodes[0].sh(f"glm-agent apply --yes {FILE}")
-        wait_for("the restart of decode-0", lambda: self.ready_engines()[3:] != self.engines[3:])
-        self.engines[3:] = self.ready_engines()[3:]
 
     # Weights
 
@@ -288,7 +201,7 @@ class ServingCluster(NodesTest):
         self.assertEqual(sums, sums[:1] * 4)
 
     def test_weights_that_differ_are_named_by_the_doctor_and_replaced(self):
-        copy = ["weights", "copy", "--from", "node-1"]
+        copy = ["weights", "--from", "node-1"]
         self.make_weights(self.nodes[0])
         self.glm(*copy, says=["through this machine"])
         damage = "echo damage | dd of=/data/model/a.bin bs=1M conv=notrunc seek="
@@ -310,7 +223,7 @@ class ServingCluster(NodesTest):
         source.sh("""mv /data/model /data/next; glm-agent deployment | sed 's|^model_path:.*|model_path: /data/next|' >/tmp/new.yaml
             glm-agent apply /tmp/new.yaml --yes""")
         try:
-            self.glm("weights", "copy", "--from", "node-1", says=["the weights are in /data/next"])
+            self.glm("weights", "--from", "node-1", says=["the weights are in /data/next"])
             self.everywhere("test -s /data/next/a.bin")
         finally:
             source.sh("glm-agent apply --undo --yes")
@@ -323,7 +236,7 @@ class ServingCluster(NodesTest):
 
         source.sh("tc qdisc add dev lo root tbf rate 6mbit burst 256k latency 200ms")
         try:
-            with self.start("weights", "copy", "--from", source.name, nodes=f"{source.name},{entry}") as process:
+            with self.start("weights", "--from", source.name, nodes=f"{source.name},{entry}") as process:
                 wait_for("a part of the file", lambda: arrived() > 1 << 16)
                 os.killpg(process.pid, signal.SIGINT)
             for node in source, target:
@@ -337,7 +250,7 @@ class ServingCluster(NodesTest):
         self.make_weights(source)
         self.give_key(source, "deployer")
         self.temporarily(self.nodes[2], "mv /usr/bin/rsync /tmp", "mv /tmp/rsync /usr/bin")
-        command = ["weights", "copy", "--from", "node-2"]
+        command = ["weights", "--from", "node-2"]
         entries = ["deployer@node-1", "deployer@node-3", "deployer@node-4=127.0.0.9"]  # No sshd has that address.
         nodes = ",".join(["node-2", *entries])
         for node, entry in zip(targets, entries):
@@ -358,7 +271,7 @@ class ServingCluster(NodesTest):
     def test_weights_are_not_copied_to_a_disk_that_is_too_small(self):
         self.make_weights(self.nodes[0])
         self.temporarily(self.nodes[3], "mount -t tmpfs -o size=2m tmpfs /data", "umount /data")
-        self.glm("weights", "copy", "--from", "node-1", code=1, says=["node-4 needs 9.0 MiB", "only 2.0 MiB are free"])
+        self.glm("weights", "--from", "node-1", code=1, says=["node-4 needs 9.0 MiB", "only 2.0 MiB are free"])
 
 
 if __name__ == "__main__":

@@ -185,7 +185,7 @@ class Prometheus(ClusterTest):
             self.cluster[5].start(host_root=str(self.directory / "root"))
         with self.raises("GlmSpareUseless", member="node-5"):
             self.cluster[5].end()
-            self.cluster[5].start(model_path="/another/model")
+            self.cluster[5].start(host_root=str(self.directory / "root"), model_path="/another/model")
         with self.raises("GlmWebhookFailing", webhook="notify[0]"):
             self.glm("drill", "kill-shard", "decode-0/1", "--yes")
         self.wait_until_ready()
@@ -195,9 +195,12 @@ class Prometheus(ClusterTest):
             self.check_metrics_and_dashboard()
         self.assertEqual(client.errors(), [])
         self.break_starts("decode-0")
-        with (self.raises("GlmNotServing"), self.raises("GlmGroupKeepsFailing", group="decode-0"),
-              self.raises("GlmGroupNeedsOperator", group="decode-0")):
+        with self.raises("GlmNotServing"), self.raises("GlmGroupKeepsFailing", group="decode-0"):
             self.glm("drill", "kill-shard", "decode-0/1", "--yes", "--timeout", "5s", check=False)
+        with self.raises("GlmGroupNeedsOperator", group="decode-0"):
+            # Only a launch that has never served is given up.
+            changed = self.cluster.settings["overrides"] | {"roles": {"decode": {"environment": {"GLM_REHEARSAL_MARK": 1}}}}
+            self.glm("apply", self.cluster[1].configure(self.directory / "new.yaml", overrides=changed), "--yes", "--at-once", "--no-wait")
 
         with self.raises("GlmNodeLost", member="node-1"):
             # A new Prometheus must find the nodes without the first address of its configuration.

@@ -97,7 +97,7 @@ class Maintenance(unittest.TestCase):
         self.assertGreater(len(chats), 40)
         status = self.service.status()
         self.assertEqual((status["ready"], [member["cordon"] for member in status["members"]]), (True, [None] * 6))
-        self.assertNotIn("no request is answered", self.service.glm("events").stdout.split("orders maintenance", 1)[1])
+        self.assertNotIn("no request is answered", self.service.glm("events").stdout.split("a maintenance begins", 1)[1])
         return errors
 
     def test_behind_a_balancer_no_request_fails_although_a_command_fails_and_a_terminal_is_lost(self):
@@ -113,7 +113,7 @@ class Maintenance(unittest.TestCase):
             self.mark("fails", 5)
             self.mark("waits", 2)
             said = self.maintain(code=1)
-            for text in "node-5: the command has failed with exit code 7", "no space left", "glm-agent uncordon node-5":
+            for text in "node-5: the command has failed with exit code 7", "no space left", "glm-agent maintain --cancel":
                 self.assertIn(text, said)
             self.assertEqual(self.read("patched").split()[-1], "node-5")
             (self.directory / "node-5.fails").unlink()

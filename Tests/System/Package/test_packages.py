@@ -36,7 +36,7 @@ class Packages(NodesTest):
             shutil.copy(self.directory / f"new.{kind}", node.path("/tmp/new"))
             node.sh(f"{PATH}{install} /tmp/old")
             self.assertEqual(node.agent(), "0")
-        self.glm("install", "-y", "--engine", "rehearsal", "--model", "/data/m", f"{built}.tar.gz")
+        self.install(f"{built}.tar.gz")
 
         for node, (_, (install, remove)) in packaged:
             first_engine, first_agent = engine(node), node.agent()
@@ -71,14 +71,13 @@ class Readme(NodesTest):
         run("/usr/bin/python3", "-m", "venv", tools.parent)
         write(tools / "ssh", '#!/bin/sh\nexec /usr/bin/ssh -F ssh "$@"\n', 0o755)
         for command in commands:
-            command = command.replace("glm-agent install", "glm-agent install --yes --engine rehearsal")
+            command = command.replace(" init ", " init --engine rehearsal ").replace(" apply ", " apply --yes ")
             print("$", command.strip(), flush=True)
             # This network has no package index.
-            run("bash", "-ec", command, cwd=self.directory, env=os.environ | {"PATH": f"{tools}:/usr/sbin:/usr/bin"}, timeout=400)
+            done = run("bash", "-ec", command, cwd=self.directory, env=os.environ | {"PATH": f"{tools}:/usr/sbin:/usr/bin"}, timeout=400)
 
-        request = json.dumps({"model": "m", "prompt": "Hello", "max_tokens": 4})
-        answer = self.nodes[0].sh(f"curl -fsS --max-time 60 --json '{request}' http://127.0.0.1:6688/v1/completions")
-        self.assertTrue(json.loads(answer)["choices"][0]["text"])
+        answer = run("bash", "-ec", done.stdout.splitlines()[-1], cwd=self.directory).stdout
+        self.assertTrue(json.loads(answer)["choices"][0]["message"]["content"])
 
 
 class PipOnNodes(NodesTest):
@@ -105,7 +104,7 @@ class PipOnNodes(NodesTest):
         self.pip_install(third, WHEEL, "deb_system")
         first.sh("test -x /usr/local/bin/glm-agent")
         third.sh("test -x /usr/bin/glm-agent")
-        self.glm("install", "-y", "--engine", "rehearsal", "--model", "/data/m")
+        self.install()
         engines = list(map(engine, self.nodes))
 
         fourth.sh("echo 'echo other' >/usr/local/bin/uname; chmod +x /usr/local/bin/uname")

@@ -17,26 +17,22 @@ from lab import PROGRAM, ROOT, Cluster, Loopback, isolate, run, wait_for, write
 
 README, FIRST_HOUR = PAGES = ["README.md", "Deploy/Guide/first-hour.md"]
 INSTALL = "Tests/System/Install/test_install.py"
-FOUR = "--nodes node-1,node-2,node-3,node-4"
-PUSH = "glm-agent config push agent.yaml"
+APPLY = "Tests/System/Install/test_apply.py"
 
 # The commands that need ssh, pip, systemd or SGLang, and the file that runs each. Here only their options are checked.
 ELSEWHERE = {
     "Deploy/try": "Tests/run",
     "Tests/run": ".ci/run",
     "pip install glm_agent-*_$(uname -m).whl": "Tests/System/Package/test_packages.py",
-    f"glm-agent install {FOUR} --model /data/glm-5.1-w4a8 --profile glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms-2026-12":
-        "Tests/System/Package/test_packages.py",
-    "glm-agent install --config agent.yaml": INSTALL,
+    "glm-agent init node-1 node-2 node-3 node-4 --model /data/glm-5.1-w4a8": APPLY,
+    "glm-agent uninstall": APPLY,
     "glm-agent upgrade glm_agent-NEW-*.whl": "Tests/System/Package/test_packages.py",
-    "glm-agent weights copy --from node-1": INSTALL,
-    "glm-agent weights copy --from node-1 --model /data/glm-5.1-next": INSTALL,
-    PUSH: INSTALL,
+    "glm-agent weights --from node-1": INSTALL,
+    "glm-agent weights --from node-1 --model /data/glm-5.1-next": INSTALL,
     "glm-agent maintain -- 'dnf -y upgrade && reboot'": "Tests/System/Outage/test_maintain.py",
     "glm-agent bench": "Tests/System/Containers/test_containers.py",
 }
 
-# `glm-agent rehearse` writes its files again at each restart of an agent, so it would undo a `config push`.
 SETTINGS = {
     "profile": "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms-2026-12", "model_path": "/data/glm-5.1-w4a8",
     "http_listen": "off", "host_tuning": None,
@@ -46,9 +42,6 @@ SETTINGS = {
     "timing": {"unresponsive_after": "15s", "stop_grace": "3s", "backoff_initial": "500ms"}}
 # Restarts a killed agent as systemd does.
 SUPERVISOR = ["bash", "-c", 'until "$@"; do sleep 2; done', "-"]
-
-# All nodes are this machine, so `ssh` runs its command here.
-ONE_MACHINE = 'set -o pipefail; ssh() { "${@:2}"; }; '
 
 
 def commands(page):
@@ -68,6 +61,13 @@ class Pages(unittest.TestCase):
                 program, *words = shlex.split(re.split(" -- | > ", command)[0])
                 if program == "glm-agent":
                     run(PROGRAM, *words, "--help")
+
+    def test_the_chinese_page_has_the_commands_of_the_readme_from_the_wheel_to_the_first_repair(self):
+        english, chinese = commands(README), commands("Deploy/Guide/zh.md")
+        first, last = english.index(chinese[0]), english.index("glm-agent doctor")
+        self.assertTrue(chinese[0].startswith("pip install"))
+        self.assertEqual(chinese[:last - first + 1], english[first:last + 1])
+        self.assertEqual([command for command in chinese if command not in english], [])
 
     def test_every_other_command_of_the_readme_succeeds(self):
         # New weights for 1P1D need four spares, or the service pauses.
@@ -93,11 +93,9 @@ class Pages(unittest.TestCase):
 
     def follow(self, page):
         for command in commands(page):
-            if command == PUSH:
-                self.push()
-            elif command not in ELSEWHERE:
+            if command not in ELSEWHERE:
                 began = time.monotonic()
-                self.shell(self.localized(command))
+                self.shell(command)
                 print(f"{time.monotonic() - began:5.1f} s  {command[:100]}", flush=True)
 
     def start_cluster(self, nodes, **settings):
@@ -108,7 +106,7 @@ class Pages(unittest.TestCase):
         self.start_agents()
         # A page appends lines to this file, so each setting needs its own line.
         settings = json.loads(self.cluster[1].file.read_text())
-        write(self.home / "shown.yaml", "".join(f"{name}: {json.dumps(value)}\n" for name, value in settings.items()))
+        write(self.home / "agent.yaml", "".join(f"{name}: {json.dumps(value)}\n" for name, value in settings.items()))
 
     def start_agents(self):
         self.cluster.start()
@@ -121,29 +119,12 @@ class Pages(unittest.TestCase):
             run("pkill", "--parent", node.agent.pid)
             node.agent.wait(60)
 
-    def localized(self, command):
-        """The command with the paths and addresses of the rehearsal. No address can float on the loopback interface."""
-        command = command.replace("/etc/glm-agent", str(self.home))
-        command = command.replace("endpoint: 10.0.0.100:6688", "endpoint: balancer")
-        command = command.replace("glm-agent config show --with-secrets", "cat shown.yaml")
-        if "http://10.0.0.100:6688" in command:
-            router = re.search(r"^ +router .*(http://\S+)", self.shell("glm-agent plan | cat"), re.M)[1]
-            command = command.replace("http://10.0.0.100:6688", router)
-        return command
-
-    def push(self):
-        """Does what `config push` does over ssh, with the lines that the page has added to agent.yaml."""
-        added = (self.home / "agent.yaml").read_text().removeprefix((self.home / "shown.yaml").read_text())
-        self.cluster.settings |= dict(line.split(": ") for line in added.splitlines())
-        self.end_agents()
-        self.start_agents()
-
     def shell(self, command):
         """Runs a command in a terminal, whose operator answers a question with yes. Returns the output."""
         operator, terminal = pty.openpty()
         os.write(operator, b"yes\n")
         environment = os.environ | {"PATH": f"{self.home}:{os.environ['PATH']}", "GLM_AGENT_SOCKET": self.cluster[1].socket}
-        process = subprocess.Popen(["timeout", "600", "bash", "-c", ONE_MACHINE + command], cwd=self.home, env=environment,
+        process = subprocess.Popen(["timeout", "600", "bash", "-c", f"set -o pipefail; {command}"], cwd=self.home, env=environment,
                                    stdin=terminal, stdout=terminal, stderr=terminal)
         os.close(terminal)
         output = b""

@@ -20,7 +20,7 @@ RELEASES = ROOT / "Tests/Support/Releases"
 # The state has paths, addresses and a hash of the machine's ID. So each run has the same ones, in namespaces of its own.
 SITE, COPY = pathlib.Path("/run/site"), pathlib.Path("/run/program")
 ORDERS = ["drill kill-shard decode-0/1 --yes", "restart prefill-0 --yes", "drain node-4 --yes"]
-QUESTIONS = ["deployment history", "deployment", "events --restarts", "events"]
+QUESTIONS = ["deployment --history", "deployment", "events --restarts", "events"]
 
 
 def answers(cluster):

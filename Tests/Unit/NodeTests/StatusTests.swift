@@ -187,7 +187,7 @@ import WireProtocol
             status.noteTexts == [
                 "the deployment in the file of node-1, node-2 was never applied. It differs from "
                     + "revision 1 on node-1 in timing.settle_after. To compare them, run there: "
-                    + "glm-agent plan --diff agent.yaml"
+                    + "glm-agent apply --dry-run agent.yaml"
             ])
         #expect(status.members.allSatisfy { $0.fileDifferences == nil })
         #expect(try cluster.ask(0, .propose(.apply(new))).isAccepted)

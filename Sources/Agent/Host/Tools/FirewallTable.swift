@@ -1,5 +1,5 @@
 // The nftables table of one agent. The file with its rules is also the record that the table may exist. Without that
-// file, neither an agent nor `untune` calls nft.
+// file, neither an agent nor `uninstall` calls nft.
 
 import Ascend
 import Base

@@ -13,6 +13,8 @@ extension LedgerEvent: WireDocument {}
 extension RestartRecord: WireDocument {}
 extension Revision.Author: WireDocument {}
 extension RecordedOrder: WireDocument {}
+extension Maintenance: WireDocument {}
+extension MaintenanceOrder: WireDocument {}
 extension Taint: WireDocument {}
 extension LossCost: WireDocument {}
 extension PlanFailure: WireDocument {}

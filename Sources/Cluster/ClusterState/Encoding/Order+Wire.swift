@@ -16,6 +16,7 @@ extension Order: CBORRecord {
         case .uncordon(let node): output.record(7, node)
         case .members(let order): output.record(8, order)
         case .record(let order): output.record(9, order)
+        case .maintain(let order): output.record(10, order)
         }
     }
 
@@ -30,6 +31,7 @@ extension Order: CBORRecord {
         case 7: self = try .uncordon(fields.next())
         case 8: self = try .members(fields.next())
         case 9: self = try .record(fields.next())
+        case 10: self = try .maintain(fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

@@ -33,6 +33,7 @@ public struct Reconciler: Sendable {
             health.readmit,
             health.recordAnswers,
             health.improveDiagnoses,
+            taints.expireMaintenance,
             taints.updateTaints,
             taints.noteRisks,
             taints.followInventories,

@@ -73,6 +73,11 @@ extension LedgerEvent {
         case .ordered(.drill(let fault, let target)):
             "the operator orders the drill \(fault) \(target)"
         case .ordered(.external(let words)): "the operator orders \(words)"
+        case .ordered(.maintenance(.begun)): "a maintenance begins"
+        case .ordered(.maintenance(.suspended)): "the maintenance has stopped at a failure"
+        case .ordered(.maintenance(.ended)): "the maintenance has ended"
+        case .ordered(.maintenance(.expired)):
+            "the command of the maintenance is gone, so its nodes and groups return to service"
         case .notServing(let cause, let capacity):
             "no request is answered\(cause.clause): \(capacity.outageText)"
         case .reduced(let cause, let capacity):

@@ -79,8 +79,8 @@ extension OrderRefusal {
         case .unknownRole(let role, let known):
             "the deployment has no \(role.rawValue) groups; its roles are: \(known.map(\.rawValue).joined(separator: ", "))"
         case .fallbackRuns(let wanted):
-            "a fallback runs in place of revision \(wanted), and is not scaled. Put the numbers under `groups` in the "
-                + "output of `glm-agent deployment --revision \(wanted)`, and apply that file"
+            "a fallback runs in place of revision \(wanted), and is not scaled. Put the numbers under `groups` in "
+                + "your file, and apply it"
         case .noRoster: "the nodes of the cluster are not agreed on yet"
         case .notMember(let node): "\(node) is not a node of the cluster"
         case .revoked(let node):
@@ -94,7 +94,7 @@ extension OrderRefusal {
                 + "if \(new.node) replaces it, first run: glm-agent members remove \(member.node)"
         case .lastNode(let node): "\(node) is the last node of the cluster"
         case .lastVoter(let node):
-            "no other node than \(node) may vote: promote one first (glm-agent members promote NODE)"
+            "no other node than \(node) may vote: promote one first"
         }
     }
 }

@@ -12,7 +12,14 @@ import Profiles
 import YAML
 
 func checkConfiguration(_ invocation: Invocation) throws -> ExitCode {
-    let path = invocation.configurationPath
+    let path = invocation.access.path
+    if path != defaultConfiguration, let file = try? ConfigurationText(file: path),
+        (try? file.value("node")) == nil,
+        let nodes = try? file.nodes(),
+        !nodes.contains(where: { $0.address.map(HostFacts.current().owns) ?? false })
+    {
+        return try checkOnlyFile(path, invocation)
+    }
     let (configuration, findings) = AgentConfiguration.loadAndCheck(path, on: .current())
     let errors = try findings.errors + findings.obstacles + (configuration.map(refusedKey) ?? [])
     var warnings = findings.warnings
@@ -30,6 +37,21 @@ func checkConfiguration(_ invocation: Invocation) throws -> ExitCode {
         "\(facts.node.shown) of cluster \(facts.cluster.shown) at \(facts.address.shown) "
             + "(\(facts.interface.shown)), \(counted(configuration?.nodes.count ?? 0, "node")), "
             + "profile \(facts.profile.shown)"
+    }
+}
+
+/// The secret and the key need not be beside the file, because `apply` takes them from the nodes.
+private func checkOnlyFile(_ path: String, _ invocation: Invocation) throws -> ExitCode {
+    struct Facts: Encodable { var cluster, profile: String? }
+    do {
+        let file = try DeploymentFile(path, ifMissing: "name another with --config") { nil }
+        let facts = Facts(cluster: file.cluster, profile: file.deployment.profile.name)
+        return try invocation.showCheck(of: path, facts, errors: [], warnings: file.warnings) {
+            "profile \(facts.profile.shown). This machine is none of its nodes, so only the file was checked"
+        }
+    } catch let error as ConfigurationError {
+        return try invocation.showCheck(of: path, Facts(), errors: error.diagnostics, warnings: [])
+        { "" }
     }
 }
 

@@ -1,5 +1,6 @@
 // The commands that send one request to an agent and show its answer.
 
+import ClusterState
 import Base
 import ControlAPI
 import Glibc
@@ -16,7 +17,7 @@ func showStatus(_ invocation: Invocation) throws -> ExitCode {
     guard invocation.arguments.has(.watch) else {
         let status: ClusterStatus = try invocation.fact("/v1/status")
         invocation.show(status) { StatusView(status: status, screen: $0).text }
-        return status.ready ? .success : .notReady
+        return status.ready && status.service.cause != .fallback ? .success : .notReady
     }
     let view = LiveView(invocation.console)
     while true {
@@ -36,7 +37,6 @@ func showMembers(_ invocation: Invocation) throws -> ExitCode {
 }
 
 func showPlan(_ invocation: Invocation) throws -> ExitCode {
-    if let path = invocation.arguments[.diff] { return try showDifference(path, invocation) }
     let plan: PlanAnswer = try invocation.fact("/v1/plan")
     return invocation.show(plan) { PlanView(plan: plan, screen: $0).text }
 }
@@ -57,15 +57,9 @@ func startGroups(_ invocation: Invocation) throws -> ExitCode {
     }
 }
 
-/// Handles `members add`, `remove`, `promote`, `demote` and `lead`.
-func orderMembers(_ invocation: Invocation) throws -> ExitCode {
-    let arguments = invocation.arguments
-    let word = arguments.command.name.split(separator: " ").last.map(String.init) ?? ""
-    guard let order = MembersBody.Order(rawValue: word) else {
-        fatalError("\(arguments.command.name) is no order")
-    }
+func removeMember(_ invocation: Invocation) throws -> ExitCode {
     let body = MembersBody(
-        order: order, node: invocation.subject, address: arguments.positional(1),
-        superPod: arguments[.superPod], force: arguments.has(.forcedRemoval))
+        order: .remove, node: invocation.subject, address: nil, superPod: nil,
+        force: invocation.arguments.has(.forcedRemoval))
     return try invocation.give("/v1/members", body)
 }

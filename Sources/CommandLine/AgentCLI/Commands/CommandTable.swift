@@ -4,27 +4,25 @@ extension ArgumentParser {
     /// The command line of glm-agent.
     static let glmAgent = ArgumentParser(
         groups: [
-            "Every day": [.status, .why, .logs, .restart, .doctor],
+            "Every day": [.apply, .status, .why, .logs, .restart, .doctor],
             "Look closer": [.events, .top, .plan, .inventory, .explain],
             "Change the deployment": [
-                .deployment, .deploymentHistory, .apply, .scale, .stop, .start, .wait, .profiles,
-                .profilesShow, .profilesValidate,
-                .profilesImport, .render,
+                .deployment, .scale, .stop, .start, .wait, .profiles, .profilesShow,
+                .profilesValidate, .profilesImport, .render,
             ],
             "Maintain the nodes": [
-                .maintain, .drain, .cordon, .uncordon, .members, .membersAdd, .membersJoinToken,
-                .membersWithdrawToken, .membersRemove,
-                .membersRevoke, .membersPromote, .membersDemote, .membersLead, .recover,
+                .maintain, .drain, .cordon, .uncordon, .members, .membersJoinToken, .membersRemove,
+                .membersRevoke, .recover,
             ],
             "Set up": [
-                .install, .upgrade, .configuration, .configurationShow, .configurationDiff,
-                .configurationPush, .weights, .weightsCopy, .check, .run, .token, .haproxy, .untune,
+                .initialize, .check, .weights, .upgrade, .uninstall, .run, .token, .haproxy,
             ],
             "Test": [.rehearse, .drill, .bench, .notify],
             "About this program": [.help, .version, .manual, .completions],
         ],
         hidden: [
-            .names, .record, .shim, .shimStage, .imageInventory, .warmWeights, .rehearsalEngine,
+            .names, .record, .relay, .checkEndpoint, .listedWeights, .untune, .shim, .shimStage,
+            .imageInventory, .warmWeights, .rehearsalEngine,
         ],
         defaultCommand: "help")
 }
@@ -37,7 +35,7 @@ extension CommandSpec {
         discussion: """
             The configuration file may be the same on every node: each agent finds its own entry by the
             addresses of its host. The agent stays in the foreground. When it ends, systemd restarts it,
-            and the engines continue to run.
+            and the engines continue to run. `glm-agent` without a command does the same on a node that has its file and no agent.
             """,
         options: [.config, .withInput], ownExitCodes: [.stateDirectory, .duplicate],
         examples: [
@@ -51,7 +49,7 @@ extension CommandSpec {
         discussion: """
             This command reads the file as `run` does. It also checks what the file names on this host: the
             addresses, the interface, the command of the engine, the secret, the weights and the ports.
-            It starts and changes nothing.
+            On a machine that is none of its nodes, it checks only the file. It starts and changes nothing.
             """,
         options: [.config, .json], canFail: false,
         examples: [
@@ -65,9 +63,9 @@ extension CommandSpec {
             Any agent can answer, even without a quorum. The line `as of` shows how old the information is.
             An agent that is cut off from the others may show old information; --confirmed prevents this.
             A terminal wraps long lines, a pipe gets them whole. Later versions may add fields to the JSON
-            output, but never rename one.
+            output, but never rename one. The exit code is also 3 while a fallback runs.
             """,
-        options: [.socket, .json, .watch, .confirmed], ownExitCodes: [.notReady],
+        options: [.socket, .config, .json, .watch, .confirmed], ownExitCodes: [.notReady],
         examples: ["glm-agent status": "show the groups, the router and the nodes"])
 
     static let members = CommandSpec(
@@ -81,23 +79,14 @@ extension CommandSpec {
               joining   was added, but has not been reached yet
               leaving   was removed, but has not left yet
             """,
-        options: [.socket, .json, .confirmed],
+        options: [.socket, .config, .json, .confirmed],
         examples: ["glm-agent members --json": "print the result as JSON"])
 
     static let plan = CommandSpec(
         name: "plan", run: showPlan,
-        summary: "show where each rank runs, or what a file would change",
-        discussion: """
-            With --diff, this command changes nothing. It shows the same preview as `glm-agent apply --dry-run`, and
-            the changed settings. For every rank, it shows which environment variables and which arguments
-            of the command would change. Values that depend on the node, such as the interface, are those of
-            the node that answers.
-            """,
-        options: [.socket, .json, .diff, .confirmed],
-        examples: [
-            "glm-agent plan": "show every address and port, and why each rank runs there",
-            "glm-agent plan --diff new.yaml": "before glm-agent apply new.yaml",
-        ])
+        summary: "show where each rank runs",
+        options: [.socket, .config, .json, .confirmed],
+        examples: ["glm-agent plan": "show every address and port, and why each rank runs there"])
 
     static let why = CommandSpec(
         name: "why", run: showWhy, summary: "show why a group failed or waits, and what to do",
@@ -108,7 +97,7 @@ extension CommandSpec {
             end of the log of each rank and its agent. A table shows the phases of the last starts on each node.
             Without GROUP, the command lists all problems of the cluster, as the web page does.
             """,
-        options: [.socket, .json, .slow, .evidence, .bundle, .bundleFile],
+        options: [.socket, .config, .json, .slow, .evidence, .bundle, .bundleFile],
         positionals: [
             PositionalSpec(
                 "GROUP", optional: true, completion: .group,
@@ -127,7 +116,7 @@ extension CommandSpec {
             next launch, and until the group served. Then follows the mean time to repair of each group.
             The cluster keeps the last 200 restarts.
             """,
-        options: [.socket, .json, .follow, .restarts],
+        options: [.socket, .config, .json, .follow, .restarts],
         examples: [
             "glm-agent events -f": "follow elections, starts, failures and orders",
             "glm-agent events --restarts": "show the cause and duration of every restart",
@@ -242,11 +231,18 @@ extension CommandSpec {
             """,
         options: [
             .profileFile, .nodes, .interface, .model, .sglang, .node, .output, .json,
-        ], positionals: [.profile],
+        ],
+        positionals: [
+            PositionalSpec(
+                "PROFILE", optional: true, completion: .profile,
+                "a published name, or a file for `apply`")
+        ],
         examples: [
             "glm-agent render glm-5.1-w4a8-1p1d-32p-in16k-out1k-50ms "
                 + "--nodes 10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4 --interface eth0 --model /data/glm-5.1":
                 "print the four scripts of a 1P1D deployment",
+            "glm-agent render agent.yaml --interface eth0 --output scripts":
+                "write the scripts of your cluster, with its overrides",
             "glm-agent render --profile mine.yaml --nodes a=10.0.0.1,b=10.0.0.2 "
                 + "--interface eth0 --model /data/glm-5.1 --output scripts":
                 "write scripts/a.sh and scripts/b.sh, to copy to the nodes",
@@ -285,7 +281,7 @@ extension CommandSpec {
             The exit code is 3 if there is an error. With --strict, it is also 3 if there is a warning or an
             unknown fact.
             """,
-        options: [.socket, .local, .root, .model, .preflight, .strict, .json],
+        options: [.socket, .config, .local, .root, .model, .preflight, .strict, .json],
         ownExitCodes: [.notReady],
         examples: [
             "glm-agent doctor": "check the cluster before a launch or after a failure",
@@ -303,7 +299,7 @@ extension CommandSpec {
 
             With NODE, it shows the inventory that this node last sent to the leader. The node may be down now.
             """,
-        options: [.socket, .root, .model, .json],
+        options: [.socket, .config, .root, .model, .json],
         positionals: [
             PositionalSpec(
                 "NODE", optional: true, completion: .node,
@@ -361,7 +357,7 @@ extension CommandSpec {
 extension CommandSpec {
     static let names = CommandSpec(
         name: "names", run: printNames, summary: "print names for the completion of arguments",
-        options: [.socket],
+        options: [.socket, .config],
         positionals: [
             PositionalSpec(
                 "WHAT", completion: .words(["group", "node", "shard"]), "group, node or shard")
@@ -370,8 +366,24 @@ extension CommandSpec {
     static let record = CommandSpec(
         name: "record", run: recordChange,
         summary: "write a change of the nodes' files into the events",
-        options: [.socket], positionals: [PositionalSpec("TEXT", "what is changed")]
+        options: [.socket, .renew],
+        positionals: [PositionalSpec("TEXT", optional: true, "what is changed")]
     )
+
+    static let relay = CommandSpec(
+        name: "relay", run: runRelay, summary: "pass requests from ssh to the agent",
+        options: [.socket])
+
+    static let checkEndpoint = CommandSpec(
+        name: "check-endpoint",
+        run: {
+            try $0.checkEndpoint($0.subject, from: $0.arguments.positionals[1])
+            return .success
+        }, summary: "ask the network whether an address is free",
+        positionals: [
+            PositionalSpec("ENDPOINT", "the address"),
+            PositionalSpec("OWN", "the address of this node"),
+        ])
 
     static let shim = CommandSpec(
         name: "shim", run: runShim, summary: "the process between an agent and one shard",

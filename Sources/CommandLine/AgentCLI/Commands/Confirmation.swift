@@ -25,6 +25,14 @@ extension Invocation {
         try typedLine == nil || !isWatched || confirms(warning)
     }
 
+    /// The answer of the person at the terminal. Nil in a script.
+    func ask(_ question: String) throws -> String? {
+        guard let typedLine, isWatched else { return nil }
+        console.outRaw(question + " ")
+        guard let answer = typedLine() else { throw CommandFailure("nothing was done") }
+        return answer
+    }
+
     /// Whether a person reads the output.
     var isWatched: Bool { console.isTerminal && !isJSON }
 }

@@ -1,20 +1,28 @@
-// `glm-agent deployment` prints the deployment in force as a file. `glm-agent deployment history` lists its revisions.
+// `glm-agent deployment` prints the wanted deployment as a file, or lists its revisions.
 
+import Profiles
 import Base
 import ControlAPI
 import Planning
 import YAML
 
 func showDeployment(_ invocation: Invocation) throws -> ExitCode {
+    if invocation.arguments.has(.history) { return try showHistory(invocation) }
     let revision = try invocation.number(.revision, in: 1...Int.max).map(String.init)
     let deployment: Deployment = try invocation.control.get(
-        controlPath("/v1/deployment", ["revision": revision]))
+        controlPath("/v1/deployment", ["revision": revision, "wanted": "true"]))
+    if revision == nil, case let running = try invocation.control.deployment(),
+        running != deployment
+    {
+        invocation.console.complain(
+            "this is the wanted deployment; its fallback \(running.profile.name) runs now")
+    }
     let file = invocation.arguments.has(.withSecrets) ? deployment.file : deployment.file.masked()
     invocation.console.outRaw(invocation.isJSON ? file.asJSON.pretty : file.text)
     return .success
 }
 
-func showHistory(_ invocation: Invocation) throws -> ExitCode {
+private func showHistory(_ invocation: Invocation) throws -> ExitCode {
     let answer: RevisionsAnswer = try invocation.control.get("/v1/revisions")
     return invocation.show(answer) { screen in
         guard !answer.revisions.isEmpty else { return "no deployment is agreed on yet\n" }
@@ -36,7 +44,7 @@ func showHistory(_ invocation: Invocation) throws -> ExitCode {
 
 extension YAMLNode {
     /// The same document in JSON, which `apply` accepts too.
-    fileprivate var asJSON: JSONValue {
+    var asJSON: JSONValue {
         switch content {
         case .map(let members): .object(members.map { .init($0.name, $0.value.asJSON) })
         case .list(let elements): .array(elements.map(\.asJSON))
@@ -48,27 +56,23 @@ extension YAMLNode {
 
 extension OptionSpec {
     static let revision = OptionSpec(
-        "revision", value: "N", "use the deployment of this revision (see `deployment history`)")
+        "revision", value: "N", "use the deployment of this revision (see `deployment --history`)")
+    fileprivate static let history = OptionSpec(
+        "history", "list the revisions: who changed what, and when")
 }
 
 extension CommandSpec {
     static let deployment = CommandSpec(
         name: "deployment", run: showDeployment,
-        summary: "print the deployment in force as a file for apply",
+        summary: "print the wanted deployment as a file for apply",
         discussion: """
             The file has the settings that differ from their defaults. Secrets appear as <secret>. `apply` keeps
             such a secret as it is, so you can edit the file and apply it.
+
+            The cluster keeps up to 20 revisions, and every revision that a group still runs. `glm-agent apply --revision N`
+            returns to one of them.
             """,
-        options: [.socket, .json, .revision, .withSecrets],
+        options: [.socket, .config, .json, .revision, .history, .withSecrets],
         examples: ["glm-agent deployment > new.yaml": "begin a change"])
 
-    static let deploymentHistory = CommandSpec(
-        name: "deployment history", run: showHistory,
-        summary: "list the revisions: who changed what, and when",
-        discussion: """
-            The last revision is in force. The cluster keeps up to 20 revisions, and every revision that a group
-            still runs. `glm-agent apply --revision N` returns to one of them.
-            """,
-        options: [.socket, .json],
-        examples: ["glm-agent deployment history": "find a revision to return to"])
 }

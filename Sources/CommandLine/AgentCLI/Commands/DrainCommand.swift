@@ -44,7 +44,7 @@ extension CommandSpec {
     static let cordon = CommandSpec(
         name: "cordon", run: cordonNode,
         summary: "give a node no new ranks; it keeps those that it has",
-        options: [.socket, .json], positionals: [.node],
+        options: [.socket, .config, .json], positionals: [.node],
         examples: ["glm-agent cordon node-5": "do not use node-5 as a spare"])
 
     static let uncordon = CommandSpec(

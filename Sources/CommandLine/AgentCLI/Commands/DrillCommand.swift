@@ -33,7 +33,7 @@ extension CommandSpec {
             pass. Its report also has versions, the doctor's findings, events and logs, with addresses and
             secrets replaced.
             """,
-        options: [.socket, .json, .yes, .preview, .freezeTime, .drillLimit, .drillReport],
+        options: [.socket, .config, .json, .yes, .preview, .freezeTime, .drillLimit, .drillReport],
         positionals: [
             PositionalSpec(
                 "WHAT", optional: true,

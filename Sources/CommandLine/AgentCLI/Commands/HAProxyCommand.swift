@@ -95,6 +95,6 @@ extension CommandSpec {
             Use it with `endpoint: balancer`, in a network in which no address can float. HAProxy checks the routers
             themselves, so a restart of an agent does not affect it. If HAProxy runs on a node, give it another port.
             """,
-        options: [.socket, .bind],
+        options: [.socket, .config, .bind],
         examples: ["glm-agent haproxy > haproxy.cfg": "make the file for the host of the balancer"])
 }

@@ -1,4 +1,4 @@
-// `glm-agent members join-token`, `withdraw-token` and `revoke`: which keys the cluster accepts.
+// `glm-agent members join-token` and `revoke`: which keys the cluster accepts.
 
 import Base
 import ControlAPI
@@ -15,12 +15,6 @@ private func makeJoinToken(_ invocation: Invocation) throws -> ExitCode {
     let answer: OrderAnswer = try invocation.control.post("/v1/members", body)
     if !invocation.isJSON { invocation.console.complain(answer.text) }
     return invocation.show(answer) { _ in (answer.token ?? "") + "\n" }
-}
-
-private func withdrawToken(_ invocation: Invocation) throws -> ExitCode {
-    let body = MembersBody(
-        order: .uninvite, node: invocation.subject, address: nil, superPod: nil, force: nil)
-    return try invocation.give("/v1/members", body)
 }
 
 private func revokeNode(_ invocation: Invocation) throws -> ExitCode {
@@ -53,9 +47,9 @@ extension CommandSpec {
         discussion: """
             This command adds the node to the cluster, and prints its token. Write the token into the secret
             file of that node, and start or restart its agent. The node then does not need the secret of the cluster. A
-            node that was reinstalled or revoked has a new key, and can come back only with a token.
+            revoked node can come back only with a token. A new token replaces the open one of its node.
             """,
-        options: [.socket, .lifetime, .superPod, .json],
+        options: [.socket, .config, .lifetime, .superPod, .json],
         positionals: [
             PositionalSpec("NAME", completion: .node, "the name of the node in its own file"),
             PositionalSpec("ADDRESS", optional: true, "its address, if the node is new"),
@@ -65,13 +59,6 @@ extension CommandSpec {
             "glm-agent members join-token node-3": "after node-3 was reinstalled",
         ])
 
-    static let membersWithdrawToken = CommandSpec(
-        name: "members withdraw-token", run: withdrawToken,
-        summary: "withdraw the unused join token of a node",
-        discussion: "`glm-agent members` lists the open tokens. The node stays in the cluster.",
-        options: [.socket, .json], positionals: [.member],
-        examples: ["glm-agent members withdraw-token node-5": "if its token was disclosed"])
-
     static let membersRevoke = CommandSpec(
         name: "members revoke", run: revokeNode, summary: "revoke a node that was taken over",
         discussion: """
@@ -79,6 +66,6 @@ extension CommandSpec {
             removed from the cluster. A group with a rank on it ends, and restarts when another node can take
             the rank. The engines on the node itself are not stopped. Run this command on a node that you trust.
             """,
-        options: [.socket, .json, .yes], positionals: [.member],
+        options: [.socket, .config, .json, .yes], positionals: [.member],
         examples: ["glm-agent members revoke node-4": "revoke node-4"])
 }

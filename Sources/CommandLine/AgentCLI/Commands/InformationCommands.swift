@@ -29,12 +29,6 @@ func showHelp(_ invocation: Invocation) throws -> ExitCode {
     return .success
 }
 
-/// For a command that only groups its subcommands.
-func showOwnHelp(_ invocation: Invocation) throws -> ExitCode {
-    invocation.console.show(ArgumentParser.glmAgent.help(of: invocation.arguments.command))
-    return .success
-}
-
 func printCompletions(_ invocation: Invocation) throws -> ExitCode {
     let name = invocation.subject
     guard let shell = Shell(rawValue: name) else { return .usage }

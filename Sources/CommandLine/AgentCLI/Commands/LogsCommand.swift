@@ -22,7 +22,7 @@ extension CommandSpec {
             each line is an object with the fields `shard` and `line`. For a group, it also has `node`.
             The last lines of a rank have at most 1 MiB. Its node has the whole log in the state directory.
             """,
-        options: [.socket, .json, .follow, .lines, .since],
+        options: [.socket, .config, .json, .follow, .lines, .since],
         positionals: [
             PositionalSpec(
                 "SHARD", completion: .shard,
@@ -67,8 +67,8 @@ func showLogs(_ invocation: Invocation) throws -> ExitCode {
     }
     var log = FollowedLog()
     var isAgain = false
-    let begin = { (head: HTTPResponseHead) in
-        isOfGroup = head.headers["Ranks"].flatMap { Int($0) } ?? 1 > 1
+    let begin = { (head: StreamHead) in
+        isOfGroup = head.ranks ?? 1 > 1
         isAgain = true
         log.begin(head)
     }

@@ -1,5 +1,8 @@
 // `glm-agent maintain`: shows the plan, asks, and runs a command on one emptied node after the other.
 
+import ControlAPI
+import Profiles
+import Planning
 import Ascend
 import Base
 import ClusterState
@@ -8,60 +11,110 @@ import YAML
 
 func maintainNodes(_ invocation: Invocation) throws -> ExitCode {
     let (words, console) = (invocation.arguments.positionals, invocation.console)
-    let command = words.count == 1 ? words[0] : shellLine(words)
-    let limit = try invocation.waitLimit()
-    let (status, state) = (try invocation.control.status(), try invocation.control.state())
-    let members = try selectedMembers(invocation, status)
-    let record = MaintenanceRecord(
-        checksum: String(sha256(command).prefix(8)), nodes: members.map { NodeID($0.node) },
-        in: state, startsOver: invocation.arguments.has(.startOver))
-    let entries = members.filter {
-        !record.done.contains(NodeID($0.node)) || $0.node == record.node?.name
-    }.map { (name: $0.node, destination: $0.address, address: String?.some($0.address)) }
-    var run = MaintenanceRun(
-        invocation: invocation,
-        hosts: try RemoteNode.connect(invocation, to: entries, rebooting: record.node?.name),
-        command: command, limit: limit, record: record)
-
-    let planner = run.planner(status)
-    let plan = planner.plan(from: record, in: state)
-    if !record.done.isEmpty {
-        console.out(
-            "this continues an earlier run, which has finished "
-                + "\(record.done.map(\.name).joined(separator: ", ")); --start-over repeats them")
+    guard invocation.arguments.has(.cancel) == words.isEmpty else {
+        throw invocation.misuse("either COMMAND or --cancel is needed")
     }
-    console.show(plan.text(planner, status, console.screen))
+    if words.isEmpty { return try cancel(invocation) }
+    let commandTime = try invocation.value(.commandTime, "a duration such as 90s or 20m") {
+        Duration(shortForm: $0[...])
+    }
+    let (status, state) = (try invocation.control.status(), try invocation.control.state())
+    var run = try MaintenanceRun(
+        words.count == 1 ? words[0] : shellLine(words), status, state, invocation)
+    var planner = run.planner(status)
+    if !invocation.arguments.has(.oneByOne) { planner.choose(for: &run.record, in: state) }
+    let plan = planner.plan(from: run.record, in: state)
+    if !run.record.done.isEmpty {
+        console.out(
+            "this continues an earlier run, which has finished \(run.record.done.map(\.name).joined(separator: ", "))"
+        )
+    }
+    let fallback = run.record.fallback.flatMap {
+        state.wantedRevision?.deployment.fallingBack(to: $0)
+    }
+    console.show(fallback.map { "the fallback \($0.profile.name) serves meanwhile\n" } ?? "")
+    console.show(
+        plan.text(planner, status, console.screen, commandTime: commandTime ?? .seconds(600)))
     if invocation.arguments.has(.preview) { return .success }
     if plan.preview.interrupts {
-        let warning = "with these nodes, the maintenance interrupts the service"
+        let warning =
+            planner.isAllAtOnce
+            ? "nothing can serve meanwhile, so all nodes get the command at once; --one-by-one takes longer, but stops at the first failure"
+            : "with these nodes, the maintenance interrupts the service"
         guard try invocation.confirms(warning) else { return .failure }
     }
-    run.mayInterrupt = plan.preview.interrupts
+    (run.mayInterrupt, run.isAllAtOnce) = (plan.preview.interrupts, planner.isAllAtOnce)
     do {
         try run.run()
     } catch {
+        do { try run.suspend() } catch {
+            console.warn(["the cluster starts the stopped groups by itself later: \(error)"])
+        }
         let failure = CommandFailure(wrapping: error)
-        let lines = failure.description.split(separator: "\n")
         throw CommandFailure(
-            lines.joined(separator: "\n"), whatToDo: run.record.advice, exitCode: failure.exitCode)
+            failure.description.split(separator: "\n").joined(separator: "\n"),
+            whatToDo:
+                "No further node is changed. Remove the cause, and run the same command again to continue.\n"
+                + "  To give up instead: glm-agent maintain --cancel", exitCode: failure.exitCode)
     }
     console.out("done: the command has run on \(counted(run.record.done.count, "node"))")
     return .success
 }
 
-private func selectedMembers(_ invocation: Invocation, _ status: ClusterStatus) throws
-    -> [ClusterStatus.Member]
-{
-    let known = status.members.map(\.node)
-    let names = invocation.arguments[.someNodes]?.split(separator: ",").map(String.init) ?? known
-    if let name = names.first(where: { !known.contains($0) }) {
-        throw invocation.misuse(unknown("node", name, known: known))
+private func cancel(_ invocation: Invocation) throws -> ExitCode {
+    let maintenance = try invocation.control.status().maintenance
+    invocation.console.out(maintenance?.text ?? "there is no maintenance")
+    guard let maintenance, !invocation.arguments.has(.preview) else { return .success }
+    if maintenance.isRunning,
+        try !invocation.confirms("its command may still run on a node that gets ranks again")
+    {
+        return .failure
     }
-    // The rest of a record has less than 300 bytes.
-    guard names.joined(separator: " ").utf8.count + 300 <= MaintenanceRecord.limitBytes else {
-        throw invocation.misuse("these are too many nodes for one run; select some with --nodes")
+    return try invocation.give("/v1/maintain", OrderBody(.end))
+}
+
+extension MaintenanceRun {
+    fileprivate init(
+        _ command: String, _ status: ClusterStatus, _ state: ReplicatedState,
+        _ invocation: Invocation
+    ) throws {
+        let known = status.members.map(\.node)
+        let names =
+            invocation.arguments[.someNodes]?.split(separator: ",").map(String.init) ?? known
+        if let name = names.first(where: { !known.contains($0) }) {
+            throw invocation.misuse(unknown("node", name, known: known))
+        }
+        var record = Maintenance(
+            checksum: String(sha256(command).prefix(8)),
+            nodes: known.filter(names.contains).map { NodeID($0) }, in: state)
+        guard state.maintenance?.renewedAt == nil || state.maintenance?.id == record.id else {
+            throw CommandFailure(
+                "a maintenance with another command runs",
+                whatToDo: "Wait for it, or end it: glm-agent maintain --cancel")
+        }
+        record.runner = UInt64(UInt32.random(in: 1 ... .max))
+        // Without a file, the nodes have no other login than their name or address.
+        let listed = (try? invocation.access.file().nodes()) ?? []
+        let entries = status.members.filter {
+            record.nodes.contains(NodeID($0.node)) && !record.done.contains(NodeID($0.node))
+        }.map { member in
+            NodeEntry(
+                name: member.node, address: member.address,
+                login: listed.first { $0.name == member.node }?.login)
+        }
+        let (hosts, drained) = (
+            try RemoteNode.connect(entries, with: invocation.access.ssh),
+            record.turns.map(\.node.name)
+        )
+        // The cluster does not know the result of a command whose run has disappeared.
+        for host in hosts where !drained.contains(host.name) && state.maintenance?.id == record.id {
+            let found = try RemoteCommand(host: host, maintenance: record, line: command).state()
+            if [.exited(0), .rebooted].contains(found) { record.done.append(NodeID(host.name)) }
+        }
+        self.init(
+            invocation: invocation, hosts: hosts, command: command,
+            limit: try invocation.waitLimit(), record: record)
     }
-    return status.members.filter { names.contains($0.node) }
 }
 
 extension MaintenanceStep {
@@ -69,20 +122,32 @@ extension MaintenanceStep {
         let groups = [("stop", stop), ("start", start)].filter { !$1.isEmpty }.map {
             "\($0) \($1.map(\.name).joined(separator: ", "))"
         }
-        return (groups + (node.map { ["drain \($0) and run the command there"] } ?? []))
+        return
+            (groups
+            + (nodes.isEmpty
+                ? []
+                : ["drain \(nodes.map(\.name).joined(separator: ", ")) and run the command there"]))
             .joined(separator: "; ")
     }
 }
 
 extension MaintenancePlan {
-    fileprivate func text(_ planner: MaintenancePlanner, _ status: ClusterStatus, _ screen: Screen)
+    fileprivate func text(
+        _ planner: MaintenancePlanner, _ status: ClusterStatus, _ screen: Screen,
+        commandTime: Duration
+    )
         -> String
     {
         var notes: [String] = []
-        if preview.loadsWithoutAnswer > 0, steps.contains(where: { !$0.stop.isEmpty }) {
-            notes.append("The time of the command on the nodes of a stopped role comes on top.")
+        let (each, runs) = (shortDuration(commandTime), steps.count { !$0.nodes.isEmpty })
+        notes.append(
+            "If the command takes \(each) (--command-time), it adds \(shortDuration(commandTime * runs)) for \(counted(runs, "turn"))."
+        )
+        if commandsWithoutAnswer > 0 {
+            let loads = Duration.seconds(
+                (preview.loadSeconds ?? 0) * Double(preview.loadsWithoutAnswer))
             notes.append(
-                "If this command ends early, that role stays stopped until you run it again. So run it in tmux."
+                "The time without an answer above counts only the loads. With the command, it is about \(shortDuration(loads + commandTime * commandsWithoutAnswer))."
             )
         }
         if addressMoves > 0 {
@@ -100,7 +165,7 @@ extension MaintenancePlan {
         }
         if let own = planner.own, planner.nodes.contains(own) {
             notes.append(
-                "This command runs on \(own). If that node reboots, run the command again, on any node."
+                "This command runs on \(own). If that node reboots, the cluster gives it back to the service by itself."
             )
         }
         return (["the orders:"] + steps.map { "  " + $0.text } + ["what the cluster does:"]).text
@@ -108,22 +173,16 @@ extension MaintenancePlan {
     }
 }
 
-extension MaintenanceRecord {
-    fileprivate var advice: String {
-        let undo =
-            (release.isEmpty ? [] : node.map { ["glm-agent uncordon \($0)"] } ?? [])
-            + stopped.map { "glm-agent start \($0)" }
-        return
-            "No further node is changed. Remove the cause, and run the same command again to continue."
-            + (undo.isEmpty ? "" : "\n  To give up instead: \(undo.joined(separator: "; "))")
-    }
-}
-
 extension OptionSpec {
     fileprivate static let someNodes = OptionSpec(
         "nodes", value: "A,B,…", "only these nodes, as status names them")
-    fileprivate static let startOver = OptionSpec(
-        "start-over", "repeat the nodes that an unfinished run has done")
+    fileprivate static let cancel = OptionSpec(
+        "cancel", "end the maintenance, and give its nodes and groups back to the service")
+    fileprivate static let oneByOne = OptionSpec(
+        "one-by-one", "use no fallback, and never run the command on two nodes at once")
+    fileprivate static let commandTime = OptionSpec(
+        "command-time", value: "DURATION",
+        "the time of the command on one node, for the preview (default: 10m)")
 }
 
 extension CommandSpec {
@@ -133,15 +192,19 @@ extension CommandSpec {
         discussion: """
             The command runs as root over ssh, with the name of the node in $GLM_AGENT_NODE. It may reboot the
             node. When the agent is back and the doctor finds no new error, the next node follows. The order of the
-            nodes needs as few loads as possible. If the service must be interrupted, you are asked first.
+            nodes needs as few loads as possible. If a role would have to stop, the fallback serves meanwhile. Without one, all nodes get
+            the command at once. You are asked before the service is interrupted.
 
-            The first failure stops the maintenance. The same command continues it, on any node, also after the
-            terminal was lost. --timeout limits each single wait.
+            The first failure stops the maintenance, and that node stays drained. If this command disappears, the cluster gives the nodes
+            and groups back to the service. The same command continues, from any machine. --timeout limits each single wait.
             """,
-        options: [.socket, .someNodes, .ssh, .preview, .yes, .startOver, .waitLimit],
+        options: [
+            .socket, .config, .someNodes, .ssh, .preview, .yes, .oneByOne, .commandTime, .cancel,
+            .waitLimit,
+        ],
         positionals: [
             PositionalSpec(
-                "COMMAND", repeats: true,
+                "COMMAND", optional: true, repeats: true,
                 "after --: a program with its arguments, or one line for bash")
         ],
         examples: [

@@ -16,7 +16,7 @@ extension CommandSpec {
             is 1 if a receiver does not accept it. The leader sends the real messages, and the leader can
             change. So run this command on every node.
             """,
-        options: [.socket, .json],
+        options: [.socket, .config, .json],
         examples: ["glm-agent notify": "show the result for each webhook"])
 }
 

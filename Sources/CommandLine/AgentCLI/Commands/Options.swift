@@ -8,7 +8,7 @@ extension OptionSpec {
     static let json = OptionSpec("json", "print JSON")
     static let config = OptionSpec(
         "config", value: "FILE", completion: .file,
-        "the configuration file (default: \(defaultConfiguration))")
+        "the file of the cluster (default: \(defaultConfiguration), or else ./agent.yaml)")
     static let withInput = OptionSpec(
         "with-input",
         "end when standard input ends, and end the engines too; `rehearse` uses this")
@@ -27,9 +27,8 @@ extension OptionSpec {
     static let drillReport = OptionSpec(
         "output", value: "FILE", completion: .file,
         "the report of `all` (default: glm-agent-drills.txt)")
-    static let diff = OptionSpec(
-        "diff", value: "FILE", completion: .file,
-        "show what this configuration file would change, and which groups would restart")
+    static let exitCode = OptionSpec(
+        "exit-code", "with --dry-run: exit code 3 if something would change")
     static let undo = OptionSpec("undo", "restore the deployment that ran before the last change")
     static let atOnce = OptionSpec(
         "at-once", "end the groups now, without a successor and without finishing their requests")
@@ -107,6 +106,9 @@ extension PositionalSpec {
 let socketVariable = "GLM_AGENT_SOCKET"
 /// The environment variable with the token for a URL. There is no option, because every user can read arguments.
 let tokenVariable = "GLM_AGENT_TOKEN"
+/// The environment variables that stand for --config and --ssh.
+let configurationVariable = "GLM_AGENT_CONFIG"
+let sshVariable = "GLM_AGENT_SSH"
 /// The default path of the control socket.
 let defaultControlSocket = "/run/glm-agent/agent.sock"
 /// The default path of the configuration file.

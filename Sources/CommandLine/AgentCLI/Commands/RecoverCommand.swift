@@ -53,7 +53,7 @@ private func report(_ recovery: StateRecovery, isDone: Bool, _ invocation: Invoc
               2. On each other remaining node: stop the agent, remove the directory `consensus` below the
                  state directory, and write `join: true` into the configuration file. Keep the directory
                  `shards`: an engine without its record must be stopped, and its group must load again.
-              3. Start the agent of each of these nodes, and add the node: glm-agent members add NAME ADDRESS
+              3. Start the agents of these nodes, and add them with the whole file: glm-agent apply agent.yaml
                  Add nodes with running engines first, and spares last. Otherwise a spare takes a rank,
                  and the group restarts.
 

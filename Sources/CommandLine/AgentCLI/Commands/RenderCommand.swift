@@ -1,5 +1,6 @@
-// `glm-agent render`: shows the commands of a profile on given nodes, without an agent.
+// `glm-agent render`: shows the commands of a profile or of a cluster's file, without an agent.
 
+import ClusterState
 import AgentRuntime
 import Base
 import EventLoop
@@ -10,15 +11,35 @@ import YAML
 
 func renderProfile(_ invocation: Invocation) throws -> ExitCode {
     let arguments = invocation.arguments
+    let path = arguments.positional(0).flatMap {
+        $0 == "-" || Files.exists($0) && !ProfileCatalog.names.contains($0) ? $0 : nil
+    }
+    let file = try path.map {
+        try DeploymentFile($0, ifMissing: "name a published profile") { nil }
+    }
+    let nodes =
+        try arguments[.nodes].map { try nodeList($0, invocation) }
+        ?? file?.whole?.nodes.map { $0.candidate() }
+    let (interface, model) = (
+        arguments[.interface] ?? file?.whole?.interface,
+        arguments[.model] ?? file?.deployment.modelPath
+    )
+    if let engine = file?.deployment.engine, engine != .sglang {
+        invocation.console.warn([
+            "the scripts start SGLang on the host, although the file has another `engine`"
+        ])
+    }
     let named = Result {
+        if let file { return file.deployment.profile }
         if let profile = try invocation.namedProfile() { return profile }
         throw invocation.misuse("PROFILE is missing: a published name, or --profile FILE")
     }
-    guard let list = arguments[.nodes], let interface = arguments[.interface],
-        let model = arguments[.model]
-    else {
+    guard let nodes, let interface, let model else {
         if case .failure(let error) = named { invocation.console.complain("\(error)") }
-        throw invocation.misuse(missingOptions(arguments))
+        throw invocation.misuse(
+            missing([
+                (.nodes, nodes == nil), (.interface, interface == nil), (.model, model == nil),
+            ]))
     }
     let profile = try named.get()
     guard interface.isInterfaceName else {
@@ -30,7 +51,7 @@ func renderProfile(_ invocation: Invocation) throws -> ExitCode {
     let plan: Plan
     let rendered: RenderedPlan
     do {
-        plan = try profile.planOrFail(on: nodeList(list))
+        plan = try profile.planOrFail(on: nodes)
         rendered = try RenderedPlan(
             profile: profile, modelPath: model, plan: plan, sglang: sglang,
             interface: { _ in interface })
@@ -44,8 +65,8 @@ func renderProfile(_ invocation: Invocation) throws -> ExitCode {
 }
 
 /// Names all missing options at once.
-private func missingOptions(_ arguments: ParsedArguments) -> String {
-    [OptionSpec.nodes, .interface, .model].filter { arguments[$0] == nil }
+private func missing(_ options: [(option: OptionSpec, isMissing: Bool)]) -> String {
+    options.filter(\.isMissing).map(\.option)
         .map { "--\($0.name) \($0.valueName ?? "") is missing: \($0.summary)" }
         .joined(separator: "\n  ")
 }
@@ -54,7 +75,8 @@ private func missingOptions(_ arguments: ParsedArguments) -> String {
 
 /// Parses `10.0.0.1,10.0.0.2` or `node-1=10.0.0.1,…`. Engines need IP addresses. A host name alone is not enough, as
 /// this host may resolve it to another address than the node does.
-private func nodeList(_ text: String) throws -> [Candidate] {
+private func nodeList(_ text: String, _ invocation: Invocation) throws -> [Candidate] {
+    let mistake = invocation.misuse
     var nodes: [Candidate] = []
     for entry in text.split(separator: ",", omittingEmptySubsequences: false) {
         let parts = entry.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
@@ -62,23 +84,23 @@ private func nodeList(_ text: String) throws -> [Candidate] {
         guard let address = NumericAddress(last)?.text else {
             let isName = parts.count == 1 && !last.isEmpty && !last.looksLikeAddress
             let example = isName ? last : "node-1"
-            throw CommandFailure(
+            throw mistake(
                 "--nodes takes addresses, and \"\(last)\" is none: write 10.0.0.1, "
                     + "or with a name \(example)=10.0.0.1")
         }
         let name = parts.count == 2 ? String(parts[0]) : address
         guard name.isSafeName else {
-            throw CommandFailure(
+            throw mistake(
                 "--nodes: \"\(name)\" is not a valid name: it has at most 63 letters, digits, "
                     + "dots, hyphens and underscores")
         }
         guard name == address || !name.looksLikeAddress else {
-            throw CommandFailure(
+            throw mistake(
                 "--nodes: the name \"\(name)\" looks like an address, but the "
                     + "address is \(address)")
         }
         for other in nodes where other.address == address || other.node.name == name {
-            throw CommandFailure(
+            throw mistake(
                 "--nodes has \(other.address == address ? address : name) twice; "
                     + "a node can hold only one rank of a group")
         }

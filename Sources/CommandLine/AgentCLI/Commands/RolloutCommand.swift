@@ -1,6 +1,8 @@
-// `glm-agent plan --diff FILE` shows every difference of a changed deployment. `glm-agent apply FILE` rolls it out and
-// waits until all groups run it. `glm-agent scale` changes only the numbers of groups.
+// `glm-agent apply` rolls a deployment out, and waits until all groups run it. With a whole agent.yaml, `ClusterChange` first changes
+// the nodes. `glm-agent scale` changes only the numbers of groups.
 
+import ClusterState
+import Host
 import AgentRuntime
 import Base
 import ControlAPI
@@ -11,20 +13,6 @@ import Node
 import Planning
 import Profiles
 import YAML
-
-func showDifference(_ path: String, _ invocation: Invocation) throws -> ExitCode {
-    let body = OrderBody(deployment: try invocation.deployment(in: path), dryRun: true)
-    let answer: DeploymentDifference = try invocation.control.post("/v1/diff", body)
-    let status = try invocation.control.status()
-    // Every node knows the differences. Only a leader knows the steps.
-    let dryRun: PreviewAnswer? =
-        status.leader == nil ? nil : try invocation.control.post("/v1/apply", body)
-    return invocation.show(JSONValue(merging: answer, dryRun)) { screen in
-        let preview = dryRun.map { PreviewView(preview: $0.preview, screen: screen).text }
-        return (preview ?? "the steps are not known, because there is no leader\n") + "\n"
-            + DifferenceView(answer: answer, screen: screen).text
-    }
-}
 
 func scaleGroups(_ invocation: Invocation) throws -> ExitCode {
     var body = OrderBody()
@@ -45,74 +33,123 @@ func scaleGroups(_ invocation: Invocation) throws -> ExitCode {
     }
 }
 
-func applyDeployment(_ invocation: Invocation) throws -> ExitCode {
+func applyFile(_ invocation: Invocation) throws -> ExitCode {
     let path = invocation.arguments.positional(0)
     let isUndone = invocation.arguments.has(.undo)
     let revision = try invocation.number(.revision, in: 1...Int.max).map(String.init)
     guard [path != nil, isUndone, revision != nil].count(where: { $0 }) == 1 else {
         throw invocation.misuse("exactly one of FILE, --revision N and --undo is needed")
     }
-    let earlier = controlPath("/v1/deployment", ["revision": revision, "before": "\(isUndone)"])
-    // A majority must confirm that no newer change is missing.
-    let deployment = try path.map(invocation.deployment) ?? invocation.control.confirmed(earlier)
-    // An old file can take back changes that its user does not know of.
-    let question = OrderBody(deployment: deployment, dryRun: true)
-    var warnings: [String] = []
-    do {
-        let difference: DeploymentDifference = try invocation.control.post("/v1/diff", question)
-        invocation.prose?.show(DifferenceView(answer: difference).settings.text)
-    } catch {
-        // The order usually fails for the same reason, and tells it.
-        warnings = ["the changed settings could not be shown: \(error)"]
+    if invocation.arguments.has(.exitCode), !invocation.arguments.has(.preview) {
+        throw invocation.misuse("--exit-code needs --dry-run")
     }
-    let code = try invocation.order("/v1/apply", OrderBody(deployment: deployment)) {
-        RolloutGoal(undoneBefore: $1.undone?.revision)
+    guard let path else {
+        // A majority must confirm that no newer change is missing.
+        let earlier = controlPath(
+            "/v1/deployment", ["revision": revision, "before": "\(isUndone)"])
+        return try invocation.apply(invocation.control.confirmed(earlier))
     }
-    invocation.console.warn(warnings)
-    return code
+    let file = try DeploymentFile(
+        path,
+        ifMissing:
+            "`glm-agent init` writes a new file, and `glm-agent deployment` prints the wanted one"
+    ) {
+        try invocation.control.confirmed("/v1/deployment?wanted=true") as Deployment
+    }
+    invocation.console.warn(file.warnings)
+    if let whole = file.whole, invocation.access.namedSocket == nil {
+        return try ClusterChange(file, whole, invocation).run()
+    }
+    try invocation.checkCluster(of: file)
+    if file.whole != nil {
+        invocation.console.complain(
+            "note: with a socket or a URL, `apply` changes only the deployment, and no file of a node"
+        )
+    }
+    try invocation.checkNeeds(of: file)
+    return try invocation.apply(file.deployment)
 }
 
 extension Invocation {
-    /// Reads the file and prints warnings about possible mistakes, as `check` does.
-    fileprivate func deployment(in path: String) throws -> Deployment {
-        let file = try DeploymentFile(
-            path, ifMissing: "`glm-agent deployment > \(path)` makes a file to edit"
-        ) { try control.confirmed("/v1/deployment") }
-        console.warn(file.warnings)
-        do throws(PlainError) { _ = try file.deployment.profile.clientKey() } catch {
-            console.warn(["api_key_file: a router cannot start without its key: \(error)"])
+    func apply(_ deployment: Deployment) throws -> ExitCode {
+        let body = OrderBody(deployment: deployment)
+        let question = OrderBody(deployment: deployment, dryRun: true)
+        // An old file can take back changes that its user does not know of.
+        let difference = Result<DeploymentDifference, any Error> {
+            try control.post("/v1/diff", question)
         }
-        // A mistyped image would be noticed only after a group has ended.
-        if file.deployment.engine.image != nil {
-            console.warn(try missingSGLang(file.deployment, root: file.root))
-        }
-        let status = try control.status()
-        try checkAddress(of: file.deployment, status)
-        let cluster = status.cluster
-        guard let other = file.cluster, other != cluster else {
-            if arguments.command.name == CommandSpec.apply.name, !file.nodeSettings.isEmpty {
-                console.complain(
-                    "note: `apply` does not change \(file.nodeSettings.joined(separator: ", ")). "
-                        + "For these settings, use `glm-agent config push` or `glm-agent members`")
+        let before = try? control.deployment()
+        if arguments.has(.preview) {
+            let steps: PreviewAnswer = try control.post("/v1/apply", question)
+            let answer = try difference.get()
+            show(JSONValue(merging: answer, steps)) {
+                PreviewView(preview: steps.preview, screen: $0).text + "\n"
+                    + DifferenceView(answer: answer, screen: $0).text
             }
-            return file.deployment
+            return arguments.has(.exitCode) && deployment != before ? .notReady : .success
         }
-        // The deployment of another cluster would run here too, but this is certainly a mistake.
+        if accepted == nil, case .success(let answer) = difference {
+            prose?.show(DifferenceView(answer: answer).settings.text)
+        }
+        let code = try order("/v1/apply", body) { RolloutGoal(undoneBefore: $1.undone?.revision) }
+        // The order usually fails for the same reason, and tells it.
+        if case .failure(let error) = difference {
+            console.warn(["the changed settings could not be shown: \(error)"])
+        }
+        if code == .failure, let before, deployment != before {
+            try takeBack(deployment, to: before)
+        }
+        return code
+    }
+
+    /// A change that the launch gate has refused would otherwise go on, with its outage, when nobody expects it.
+    private func takeBack(_ refused: Deployment, to before: Deployment) throws {
+        guard try control.deployment() == refused, try control.status().serving == true else {
+            return
+        }
+        let back: PreviewAnswer = try control.post(
+            "/v1/apply", OrderBody(deployment: before, dryRun: true))
+        guard back.preview.loads == 0, !back.preview.interrupts else { return }
+        let _: OrderAnswer = try control.post("/v1/apply", OrderBody(deployment: before))
+        console.complain(
+            "no group has changed, so the change is taken back. Remove the cause, and apply it again"
+        )
+    }
+
+    /// The deployment of another cluster would run here too, but this is certainly a mistake.
+    func checkCluster(of file: DeploymentFile) throws {
+        let cluster = try control.status().cluster
+        guard let other = file.cluster, other != cluster else { return }
         throw CommandFailure(
-            "\(path) belongs to the cluster \(other), but this agent belongs "
-                + "to the cluster \(cluster)",
-            whatToDo: "Give a file that says `cluster: \(cluster)`, or ask an agent of "
-                + "\(other) (--socket PATH).",
+            "\(file.path) belongs to the cluster \(other), but this agent belongs to the cluster \(cluster)",
+            whatToDo:
+                "Give a file that says `cluster: \(cluster)`, or ask an agent of \(other) (--socket PATH).",
             exitCode: .usage, request: .refused)
     }
 
-    /// The old endpoint closes, so a new floating address must be usable. Only a node can ask its network.
-    /// During a change, an old router may still hold the address.
-    private func checkAddress(of new: Deployment, _ status: ClusterStatus) throws {
+    /// Checks on a node what a deployment needs there.
+    func checkNeeds(of file: DeploymentFile) throws {
+        let (new, status) = (file.deployment, try control.status())
+        if control.isLocal {
+            do throws(PlainError) { _ = try new.profile.clientKey() } catch {
+                console.warn(["api_key_file: a router cannot start without its key: \(error)"])
+            }
+            // A mistyped image would be noticed only after a group has ended.
+            if new.engine.image != nil {
+                console.warn(try missingSGLang(new, root: file.whole?.root ?? HostRoot("/")))
+            }
+        }
+        // During a change, an old router may still hold the address.
         guard let host = new.endpoint?.address?.host, !control.isURL, status.rollout == nil,
             try control.deployment().endpoint?.address?.host != host,
             let own = status.members.first(where: { $0.node == status.node })?.address
         else { return }
+        guard let node = try control.relay?.node else { return try checkEndpoint(host, from: own) }
+        try node.start(["glm-agent", "check-endpoint", host, own]).value()
+    }
+
+    /// The old endpoint closes, so a new floating address must be usable. Only a node can ask its network.
+    func checkEndpoint(_ host: String, from own: String) throws {
         let loop = try Loop()
         defer { loop.close() }
         // The agent may run in another network namespace. This command cannot bind its address then.
@@ -139,27 +176,34 @@ extension Invocation {
 
 extension CommandSpec {
     static let apply = CommandSpec(
-        name: "apply", run: applyDeployment, summary: "change the deployment, group by group",
+        name: "apply", run: applyFile, summary: "make the cluster what a file says",
         discussion: """
-            FILE is a whole agent.yaml, or only the settings of the deployment, as `glm-agent deployment` prints
-            them. The change becomes the next revision. With --revision, the cluster returns to the deployment of
-            that revision. With --undo, it returns to the deployment before the last change. If a change is not
-            finished, this is the deployment of the groups that are not replaced yet. If the cluster has undone the
-            last change by itself, --undo changes nothing.
+            With a whole agent.yaml, this command installs what is missing, adds, reinstalls and removes nodes, copies the file and the
+            keys, and changes the deployment. It shows all steps first, and asks once. It logs in with ssh where the files of a node
+            must change. A second run changes nothing, and an interrupted run continues. A node that does not answer is left out, and the
+            exit code is then 3.
+
+            With --socket, or with a file as `glm-agent deployment` prints it, the command changes only the deployment. Each change is a
+            revision. --undo returns to the deployment before the last change, unless the cluster has already done so.
 
             The changed groups are replaced as by `glm-agent restart`, one after the other. A group whose environment
-            and command stay the same continues to run. If the first new group fails, the cluster undoes the change,
+            and command stay the same continues to run. If the first new group fails or cannot start, the change is undone,
             and the command ends with the cause and exit code 1. Ctrl-C ends the waiting, not the change.
             """,
-        options: OptionSpec.replacing + [.revision, .undo],
-
+        options: OptionSpec.replacing + [.ssh, .exitCode, .revision, .undo],
         positionals: [
-            PositionalSpec("FILE", optional: true, completion: .file, "a file with the deployment")
-        ],
+            PositionalSpec(
+                "FILE", optional: true, completion: .file,
+                "agent.yaml or a deployment; - is standard input"),
+            .archives,
+        ], ownExitCodes: [.notReady],
         examples: [
-            "glm-agent apply new.yaml": "change to the deployment in new.yaml",
-            "glm-agent apply --revision 3": "return to the deployment of revision 3",
-            "glm-agent apply --undo": "undo the last change",
+            "glm-agent apply agent.yaml": "make the cluster, or change it",
+            "glm-agent apply agent.yaml glm_agent-*_aarch64.whl":
+                "if new nodes have another architecture than this machine",
+            "glm-agent apply agent.yaml --dry-run --exit-code":
+                "find out whether the cluster differs from the file",
+            "glm-agent apply --undo": "undo the last change of the deployment",
         ])
 
     static let scale = CommandSpec(

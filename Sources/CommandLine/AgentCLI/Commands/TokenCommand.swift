@@ -9,7 +9,7 @@ extension CommandSpec {
         name: "token", run: makeToken, summary: "make a token for the HTTP port",
         discussion: """
             This command prints a new token, and an entry with its hash. Add the entry to agent.yaml, and run
-            `glm-agent config push`. To revoke the token, remove the entry in the same way. The roles are
+            `glm-agent apply`. To revoke the token, remove the entry in the same way. The roles are
               monitor   probes and metrics
               view      also the page, the status and the events
               read      also logs, doctor and inventory
@@ -44,7 +44,7 @@ private func makeToken(_ invocation: Invocation) throws -> ExitCode {
 
         \(token)
 
-        Add this entry to agent.yaml, and run `glm-agent config push`:
+        Add this entry to agent.yaml, and run `glm-agent apply`:
 
         access:
           tokens:

@@ -11,7 +11,7 @@ extension CommandSpec {
             The figures come from the metrics of the engines and are means over half a minute. In a terminal
             they are refreshed until Ctrl-C. In a pipe, or with --json, they are printed once.
             """,
-        options: [.socket, .json], ownExitCodes: [.notReady],
+        options: [.socket, .config, .json], ownExitCodes: [.notReady],
         examples: ["glm-agent top": "watch the requests of the cluster"])
 }
 
@@ -35,7 +35,8 @@ func showTop(_ invocation: Invocation) throws -> ExitCode {
     }
     let view = LiveView(invocation.console)
     // A message about a slow agent would move the lines that the view redraws.
-    let control = ControlClient(socket: invocation.control.socket)
+    var control = invocation.control
+    control.onWaiting = nil
     while true {
         do {
             view.draw(

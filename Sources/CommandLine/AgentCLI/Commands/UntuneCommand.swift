@@ -1,5 +1,5 @@
-// `glm-agent untune`: restores the host settings that `host_tuning: apply` has changed. It needs no agent and can be
-// repeated. Settings that somebody else has changed since are left as they are.
+// `glm-agent untune`: restores the host settings that `host_tuning: apply` has changed. `uninstall` runs it on
+// each node. Settings that somebody else has changed since are left as they are.
 
 import AgentRuntime
 import Ascend
@@ -12,18 +12,12 @@ extension CommandSpec {
     static let untune = CommandSpec(
         name: "untune", run: restoreHost,
         summary: "restore the host settings that an agent has changed",
-        discussion: """
-            With `host_tuning: apply`, agents change kernel settings, the CPU governor and the reserved ports.
-            This command restores the original values. It does not touch a value that somebody else has
-            changed since, and reports it. It needs root. Stop the agent first: otherwise the agent sets the
-            values again at its next launch. The command also removes the table of `firewall: apply`.
-            """,
-        options: [.config, .json],
-        examples: ["glm-agent untune": "after the agent was stopped, for example to uninstall it"])
+        options: [.config, .json])
 }
 
 func restoreHost(_ invocation: Invocation) throws -> ExitCode {
-    let configuration = try AgentConfiguration.load(invocation.configurationPath)
+    let configuration = try AgentConfiguration.load(
+        invocation.configurationPath, needsSecret: false)
     let tuning = HostTuning(root: configuration.root, stateDirectory: configuration.stateDirectory)
     let settings =
         try tuning.putBack().map { RestoredSetting($0.change, $0.outcome) }
@@ -31,13 +25,6 @@ func restoreHost(_ invocation: Invocation) throws -> ExitCode {
     struct Report: Encodable { let settings: [RestoredSetting] }
     invocation.show(Report(settings: settings)) { _ in
         settings.map(\.text).text.or("no agent has changed a setting of this host\n")
-    }
-    if configuration.hostTuning == .apply {
-        invocation.console.complain(
-            "host_tuning is apply: the agent sets these values again at its next launch")
-    }
-    if configuration.firewall == .apply {
-        invocation.console.complain("firewall is apply: a running agent makes its table again")
     }
     return settings.contains { $0.outcome == .failed } ? .failure : .success
 }

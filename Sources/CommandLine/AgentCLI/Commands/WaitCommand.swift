@@ -13,7 +13,7 @@ extension CommandSpec {
             ends early with exit code 1 if the state cannot be reached without an operator. For example, the
             group has failed too often, or an operator has stopped it.
             """,
-        options: [.socket, .json, .waitLimit],
+        options: [.socket, .config, .json, .waitLimit],
         positionals: [
             PositionalSpec("WHAT", completion: .words(["ready", "stopped"]), "ready or stopped"),
             .anyGroup,

@@ -1,4 +1,4 @@
-// `glm-agent weights` lists the weights of this node. `glm-agent weights copy` brings them to the other nodes.
+// `glm-agent list-weights` lists the weights of this node. `glm-agent weights` brings them to the other nodes.
 
 import Ascend
 import Base
@@ -23,9 +23,16 @@ func copyWeights(_ invocation: Invocation) throws -> ExitCode {
     guard let name = invocation.arguments[.sourceNode] else {
         throw invocation.misuse("--from NODE is missing: the node that has the right weights")
     }
-    let nodes = try RemoteNode.connect(invocation)
+    let entries = try invocation.nodeEntries()
+    // The source logs in to the others with the address and the port that their own logins show.
+    let (nodes, failures) = try RemoteNode.reach(
+        entries, with: invocation.access.ssh, mayBeLocal: false)
+    invocation.console.warn(failures)
     guard let source = nodes.first(where: { $0.name == name }) else {
-        throw invocation.misuse(unknown("node", name, known: nodes.map(\.name)))
+        let known = entries.map(\.name)
+        throw known.contains(name)
+            ? CommandFailure("\(name) does not answer", whatToDo: RemoteNode.loginAdvice)
+            : invocation.misuse(unknown("node", name, known: known))
     }
     try nodes.requireProgram()
     let directory = try invocation.weightsDirectory {
@@ -33,7 +40,8 @@ func copyWeights(_ invocation: Invocation) throws -> ExitCode {
     }
     invocation.console.out("the weights are in \(directory.printable)")
     let copy = WeightsCopy(invocation: invocation, source: source, directory: directory)
-    return try copy.run(to: nodes.filter { $0.name != name })
+    let code = try copy.run(to: nodes.filter { $0.name != name })
+    return code == .success && !failures.isEmpty ? .notReady : code
 }
 
 extension Invocation {
@@ -53,20 +61,22 @@ extension OptionSpec {
 }
 
 extension CommandSpec {
-    static let weights = CommandSpec(
-        name: "weights", run: listWeights,
+    static let listedWeights = CommandSpec(
+        name: "list-weights", run: listWeights,
         summary: "list the weights of this node, with their fingerprints",
-        options: [.model, .json], examples: ["glm-agent weights": "list the files in model_path"])
+        options: [.model, .json],
+        examples: ["glm-agent list-weights": "list the files in model_path"])
 
-    static let weightsCopy = CommandSpec(
-        name: "weights copy", run: copyWeights,
+    static let weights = CommandSpec(
+        name: "weights", run: copyWeights,
         summary: "copy missing and different weights to all nodes, over ssh",
         discussion: """
             The source sends directly if it can log in to the other node, with rsync if both have it. Otherwise the
             data passes through this machine. A file gets its name only after its SHA-256 is verified. After an
             interruption, the same command continues where it has stopped. The command asks before it replaces a
-            file, and it removes none.
+            file, and it removes none. A node that does not answer is left out, and the exit code is then 3.
             """,
         options: [.sourceNode, .model, .checksum, .config, .hosts, .ssh, .yes, .onlyShow],
-        examples: ["glm-agent weights copy --from node-1": "give all nodes the weights of node-1"])
+        ownExitCodes: [.notReady],
+        examples: ["glm-agent weights --from node-1": "give all nodes the weights of node-1"])
 }

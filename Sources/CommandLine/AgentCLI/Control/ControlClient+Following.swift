@@ -3,7 +3,6 @@
 
 import Base
 import Glibc
-import HTTP
 
 extension ControlClient {
     /// Follows a stream until it ends normally.
@@ -16,7 +15,7 @@ extension ControlClient {
     /// - Throws: ``CommandFailure`` if the first request fails, or if a retry cannot help.
     func follow(
         isEndless: Bool, _ path: () -> String,
-        onBegin: @escaping (HTTPResponseHead) -> Void, onLoss: (String) -> Void,
+        onBegin: @escaping (StreamHead) -> Void, onLoss: (String) -> Void,
         onText: @escaping (String) -> Void
     ) throws {
         var hasBegun = false
@@ -87,9 +86,9 @@ struct FollowedLog {
     private var tailBytes = 0
 
     /// A new stream begins.
-    mutating func begin(_ head: HTTPResponseHead) {
+    mutating func begin(_ head: StreamHead) {
         tail = ""
-        tailBytes = head.headers["Tail-Bytes"].flatMap { Int($0) } ?? 0
+        tailBytes = head.tailBytes ?? 0
     }
 
     /// - Returns: the new part of the text.

@@ -31,32 +31,31 @@ struct ControlClient {
     var noticeDelay = Duration.seconds(2)
     /// Called once per slow request, with a message for people.
     var onWaiting: ((String) -> Void)?
+    /// Nil if this machine reaches the socket by itself.
+    var relay: ControlRelay?
 
     func get<Answer: Decodable>(_ path: String) throws -> Answer {
-        try ask(HTTPClientRequest(.get, base + path, timeout: timeout))
+        try ask(ControlRequest(path: path, timeoutSeconds: timeout.inSeconds))
     }
 
     /// An answer that a majority has confirmed as current.
     func confirmed<Answer: Decodable>(_ path: String) throws -> Answer {
-        let url = "\(base)\(path)\(path.contains("?") ? "&" : "?")confirmed=true"
-        return try ask(HTTPClientRequest(.get, url, timeout: orderTimeout))
+        let url = "\(path)\(path.contains("?") ? "&" : "?")confirmed=true"
+        return try ask(ControlRequest(path: url, timeoutSeconds: orderTimeout.inSeconds))
     }
 
     func post<Answer: Decodable>(_ path: String, _ body: some Encodable) throws -> Answer {
-        try ask(.json(.post, base + path, body.json, timeout: orderTimeout))
+        try ask(
+            ControlRequest(
+                path: path, body: body.json.compact, timeoutSeconds: orderTimeout.inSeconds))
     }
 
     /// Passes on a streamed text until the agent ends it. `onBegin` is called once the agent has accepted the request.
     func stream(
-        _ path: String, onBegin: @escaping (HTTPResponseHead) -> Void = { _ in },
+        _ path: String, onBegin: @escaping (StreamHead) -> Void = { _ in },
         onText: @escaping (String) -> Void
     ) throws {
-        var bytes: [UInt8] = []
-        let request = HTTPClientRequest(.get, base + path, timeout: nil)
-        try transfer(request, onBegin: onBegin) { piece in
-            bytes += piece
-            onText(bytes.takeWholeCharacters())
-        }
+        try transfer(ControlRequest(path: path), onBegin: onBegin, onText: onText)
     }
 
     /// Passes on each line of a stream.
@@ -115,14 +114,17 @@ struct ControlClient {
 
     var isURL: Bool { socket.hasPrefix("http://") || socket.hasPrefix("https://") }
 
+    /// Whether the agent runs on this machine.
+    var isLocal: Bool { !isURL && relay == nil }
+
     private var base: String {
         isURL ? String(socket.dropLast(socket.hasSuffix("/") ? 1 : 0)) : "http://agent"
     }
 
-    private func ask<Answer: Decodable>(_ request: HTTPClientRequest) throws -> Answer {
-        var body: [UInt8] = []
-        try transfer(request, onBegin: { _ in }, onPiece: { body += $0 })
-        return try decode(body)
+    private func ask<Answer: Decodable>(_ request: ControlRequest) throws -> Answer {
+        var body = ""
+        try transfer(request, onBegin: { _ in }, onText: { body += $0 })
+        return try decode(Array(body.utf8))
     }
 
     private func decode<Answer: Decodable>(_ body: [UInt8]) throws -> Answer {
@@ -130,11 +132,19 @@ struct ControlClient {
     }
 
     /// Runs one transfer to its end. The functions are not called if the agent refuses the request.
-    private func transfer(
-        _ request: HTTPClientRequest, onBegin: @escaping (HTTPResponseHead) -> Void,
-        onPiece: @escaping ([UInt8]) -> Void
+    func transfer(
+        _ asked: ControlRequest, onBegin: @escaping (StreamHead) -> Void,
+        onText: @escaping (String) -> Void
     ) throws {
-        var request = request
+        if let relay { return try relay.transfer(asked, onBegin: onBegin, onText: onText) }
+        var request = HTTPClientRequest(
+            asked.body == nil ? .get : .post, base + asked.path,
+            timeout: asked.timeoutSeconds.map { .seconds($0) })
+        if let body = asked.body {
+            request.body = Array(body.utf8)
+            request.headers.append("Content-Type", "application/json")
+        }
+        var bytes: [UInt8] = []
         request.unixSocketPath = isURL ? nil : socket
         request.isExternal = socket.hasPrefix("https://")
         if isURL, let token = currentEnvironment()[tokenVariable] {
@@ -154,9 +164,15 @@ struct ControlClient {
                 request,
                 onHead: { head in
                     for timer in timers { timer.cancel() }
-                    if head.status.isSuccess { onBegin(head) } else { refusal = [] }
+                    guard head.status.isSuccess else { return refusal = [] }
+                    let number = { head.headers[$0].flatMap { Int($0) } }
+                    onBegin(StreamHead(ranks: number("Ranks"), tailBytes: number("Tail-Bytes")))
                 },
-                onBody: { if refusal == nil { onPiece($0) } else { refusal? += $0 } },
+                onBody: { piece in
+                    guard refusal == nil else { return refusal = (refusal ?? []) + piece }
+                    bytes += piece
+                    onText(bytes.takeWholeCharacters())
+                },
                 completion: { finish($0.mapError { failure($0, within: limit) }) })
         }
         let status = try result.get().status
@@ -204,8 +220,9 @@ struct ControlClient {
         }
         return CommandFailure(
             "no agent answers at \(socket): \(reason)",
-            whatToDo: "Start it (`systemctl start glm-agent`, or `glm-agent run`), or name its "
-                + "socket with --socket PATH. `glm-agent check` shows what keeps it from starting.",
+            whatToDo:
+                "On a node, start it (`systemctl start glm-agent`, or `glm-agent run`), or name its socket with --socket PATH. "
+                + "`glm-agent check` shows what keeps it from starting. On another machine, name the cluster with --config FILE.",
             exitCode: .noAgent, request: .unanswered)
     }
 }

@@ -1,6 +1,7 @@
-// The procedure of `install`, `upgrade` and `config push`: check all nodes, show the steps, ask, and change the nodes.
+// The procedure of `apply` and `upgrade` for the files: check all nodes, show the steps, and change the nodes.
 // Running agents restart one after the other. If one does not come back, all of them get their old files again.
 
+import ClusterState
 import Base
 import ControlAPI
 import EventLoop
@@ -9,32 +10,23 @@ import Node
 struct FleetUpdate {
     private let invocation: Invocation
     private let nodes: [RemoteNode]
-    private let changes: [NodeChange]
+    let changes: [NodeChange]
     private let limit: Duration
 
     private var console: Console { invocation.console }
 
-    init(_ invocation: Invocation, _ changes: [NodeChange]) throws {
+    /// `limit` is the time that each agent has to come back.
+    init(_ invocation: Invocation, _ changes: [NodeChange], limit: Duration) {
         self.invocation = invocation
         nodes = changes.map(\.node)
         // The nodes that can roll back try the change first.
         self.changes =
             changes.filter(\.canRollBack) + changes.filter { !$0.canRollBack && !$0.isEmpty }
-        limit = try invocation.waitLimit(or: .seconds(120))
+        self.limit = limit
     }
 
-    func run() throws -> ExitCode {
-        let isDry = invocation.arguments.has(.onlyShow)
-        guard !changes.isEmpty else {
-            console.out("nothing to change on \(counted(nodes.count, "node"))")
-            return isDry ? .success : try showStatus()
-        }
-        defer { removeStages() }
-        try checkAndShow()
-        if isDry { return .success }
-        guard try invocation.confirms("this changes \(counted(changes.count, "node"))") else {
-            return .failure
-        }
+    func perform() throws {
+        guard !changes.isEmpty else { return }
         try record()
         // New agents start together, because they need each other for a majority.
         let isNew = { (change: NodeChange) in change.starts && !change.restarts }
@@ -42,7 +34,6 @@ struct FleetUpdate {
             whatToDo:
                 "The agent does not start there. Remove the cause, and run this command again.")
         try roll(changes.filter { !isNew($0) })
-        return try showStatus()
     }
 
     /// Records the change as an event. A failure is only a warning, because a cluster without a majority needs repairs.
@@ -56,7 +47,9 @@ struct FleetUpdate {
         }
     }
 
-    private func checkAndShow() throws {
+    /// Call ``removeStages()`` afterwards.
+    func checkAndShow() throws {
+        guard !changes.isEmpty else { return }
         console.out("checking \(counted(changes.count, "node"))")
         let reports = try changes.map { try $0.startCheck() }.values(
             whatToDo: "Nothing was changed.")
@@ -117,7 +110,7 @@ struct FleetUpdate {
             whatToDo: advice)
     }
 
-    private func removeStages() {
+    func removeStages() {
         do {
             try changes.map { try $0.node.start(["remove_stage", $0.stage]) }.values()
         } catch {
@@ -125,22 +118,17 @@ struct FleetUpdate {
         }
     }
 
-    /// Waits for a leader, but not for the engines. They may load for half an hour.
-    private func showStatus() throws -> ExitCode {
-        guard let node = nodes.first(where: \.isStarted) ?? changes.first(where: \.starts)?.node
-        else {
-            console.out("no agent runs; `glm-agent install` starts the agents")
-            return .notReady
-        }
-        let job = try node.start(["show_status", "\(Int(limit.inSeconds))"])
-        console.show("\n" + (try job.output()))
-        guard job.succeeds() else { throw CommandFailure(try job.complaint(), exitCode: .notReady) }
-        return .success
-    }
 }
 
-/// The command that ``FleetUpdate`` runs on a node. The agent there knows the user who has logged in.
+extension OptionSpec {
+    static let renew = OptionSpec("renew", "renew the lease of the maintenance")
+}
+
+/// The command that node.sh runs on a node. The agent there knows the user who has logged in.
 func recordChange(_ invocation: Invocation) throws -> ExitCode {
+    if invocation.arguments.has(.renew) {
+        return try invocation.give("/v1/maintain", OrderBody(.renew))
+    }
     var body = OrderBody()
     body.text = invocation.subject
     return try invocation.give("/v1/record", body)

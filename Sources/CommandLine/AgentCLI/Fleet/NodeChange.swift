@@ -20,11 +20,6 @@ struct NodeChange {
 
     /// A stopped agent stays stopped, unless `installs` is true.
     init(_ node: RemoteNode, wanted: [String: NodeFile], installs: Bool = false) throws {
-        guard !node[.unit].isEmpty else {
-            throw CommandFailure(
-                "\(node.name) does not run systemd",
-                whatToDo: "Copy the files by hand, and let your supervisor start `glm-agent run`.")
-        }
         guard try node.isStarted || node.health() == .silent else {
             throw CommandFailure(
                 "\(node.name) has an agent that systemd has not started",
@@ -42,17 +37,24 @@ struct NodeChange {
         let isOutdated = (paths + edited).contains { !$0.hasPrefix(ProgramFiles.share) }
         (self.node, self.wanted, self.found, self.paths) = (node, wanted, found, paths)
         starts = node.isStarted ? isOutdated : installs
-        enables = installs && node[.enabled] != "enabled"
+        enables = installs && !node[.unit].isEmpty && node[.enabled] != "enabled"
+        guard !node[.unit].isEmpty || paths.isEmpty else {
+            throw CommandFailure(
+                "\(node.name) does not run systemd",
+                whatToDo: "Copy the files by hand, and let your supervisor start `glm-agent run`.")
+        }
         let hasNewProgram =
             edited.contains(ProgramFiles.program) && !paths.contains(ProgramFiles.program)
         canRollBack = !paths.isEmpty && !hasNewProgram
     }
 
     var isEmpty: Bool { paths.isEmpty && !starts && !enables }
+    /// Whether the node has no configuration yet.
+    var isFirst: Bool { found[defaultConfiguration] == nil }
     var restarts: Bool { starts && node.isStarted }
 
     /// The program and the configuration that the node will have.
-    private var program: String {
+    var program: String {
         paths.contains(ProgramFiles.program) ? "\(stage)/new\(ProgramFiles.program)" : "glm-agent"
     }
     private var configuration: String {
@@ -81,9 +83,7 @@ struct NodeChange {
             for (field, _) in SharedConfiguration.fileFields {
                 guard let path = try text.path(field), let named = wanted[path] else { continue }
                 put(named, "\(stage)/check\(path)")
-                if try text.value(field)?.scalarText == path {
-                    text.set("\(field): \(stage)/check\(path)")
-                }
+                text.set("\(field): \(stage)/check\(path)")
             }
             put(NodeFile(text.lines.text.utf8), configuration)
         }

@@ -28,9 +28,12 @@ struct ProgramFiles {
     ]
 
     private let invocation: Invocation
+    private let archives: [String]
     private var byArchitecture: [String: [String: NodeFile]] = [:]
 
-    init(_ invocation: Invocation) { self.invocation = invocation }
+    init(_ invocation: Invocation, archives: [String]) {
+        (self.invocation, self.archives) = (invocation, archives)
+    }
 
     /// The files by their paths on the node.
     mutating func files(for node: RemoteNode) throws -> [String: NodeFile] {
@@ -42,7 +45,7 @@ struct ProgramFiles {
     /// The shell command that upgrades the package of a node. The package is expected beside the named file.
     func packageUpgrade(of node: RemoteNode) -> String {
         let (system, kind) = ("-linux-\(node[.architecture]).", node[.package])
-        let stems = invocation.arguments.positionals.compactMap { file in
+        let stems = archives.compactMap { file in
             (file.ranges(of: system).last ?? file.ranges(of: "-py3-").last).map {
                 String(file[..<$0.lowerBound]).replacing("glm_agent-", with: "glm-agent-")
             }
@@ -58,7 +61,7 @@ struct ProgramFiles {
     }
 
     private func load(for node: RemoteNode) throws -> [String: NodeFile] {
-        let (archives, architecture) = (invocation.arguments.positionals, node[.architecture])
+        let architecture = node[.architecture]
         let (wheel, archive) = ("_\(architecture).whl", "-linux-\(architecture).tar.gz")
         let fitting = archives.filter { $0.hasSuffix(wheel) || $0.hasSuffix(archive) }
         if fitting.count == 1 { return try unpack(fitting[0], node.loop) }

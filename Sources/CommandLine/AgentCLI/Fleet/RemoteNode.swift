@@ -1,6 +1,7 @@
 // A node that this machine reaches with the system's `ssh`. Every step is a function of node.sh. The script, the calls
 // and the files go through the standard input, so that no process has them in its arguments.
 
+import Glibc
 import AgentRuntime
 import Ascend
 import Base
@@ -20,7 +21,7 @@ struct RemoteNode {
 
     enum Fact: Substring {
         case address, port, user, architecture, program, version, rsync, package, runtime
-        case unit, enabled, started
+        case unit, enabled, started, addresses, joins
     }
 
     /// The output of `health`.
@@ -32,6 +33,10 @@ struct RemoteNode {
     var address: String { givenAddress ?? self[.address] }
     /// Whether systemd runs the agent or tries to start it.
     var isStarted: Bool { !["inactive", "failed"].contains(self[.unit]) }
+
+    var runsAgent: Bool {
+        self[.unit] == "active" || self[.unit].isEmpty && !self[.program].isEmpty
+    }
 
     /// The command with which the user of the connection runs these words as root.
     func asRoot(_ words: [String]) -> String {
@@ -59,7 +64,6 @@ struct RemoteNode {
 
     /// Only the needed fields of the status, because the agent may have another version.
     struct Status: Decodable {
-        struct Member: Decodable { let address: String? }
         struct Rank: Decodable { let pid: Int? }
         struct Group: Decodable {
             let name: String
@@ -68,7 +72,6 @@ struct RemoteNode {
             let ranks: [Rank]
         }
 
-        let members: [Member]
         let groups: [Group]
     }
 
@@ -104,64 +107,71 @@ struct RemoteNode {
 }
 
 extension RemoteNode {
-    /// Connects to the nodes of --nodes. Without this option, the addresses in the configuration file are used.
-    /// `only` selects one node by its name.
-    static func connect(_ invocation: Invocation, file: String? = nil, only: String? = nil) throws
+    static let loginAdvice =
+        "`ssh NODE` must work without a question, as root or as a user whose sudo needs no password. "
+        + "The field `ssh` of a node, --ssh and $\(sshVariable) say how to connect."
+
+    /// Connects to all these nodes.
+    static func connect(_ entries: [NodeEntry], with ssh: String, mayBeLocal: Bool = true) throws
         -> [RemoteNode]
     {
-        var entries = try entries(invocation, file: file ?? invocation.configurationPath)
-        let names = entries.map(\.name)
-        guard !names.isEmpty, names == names.uniqued else {
-            throw invocation.misuse("the list of nodes is empty, or names a node twice")
+        let (nodes, failures) = try reach(entries, with: ssh, mayBeLocal: mayBeLocal)
+        guard failures.isEmpty else {
+            throw CommandFailure(
+                failures.joined(separator: "\n  "), whatToDo: "Nothing was changed. " + loginAdvice)
         }
-        if let only {
-            entries.removeAll { $0.name != only }
-            if entries.isEmpty { throw invocation.misuse(unknown("node", only, known: names)) }
-        }
-        return try connect(invocation, to: entries)
+        return nodes
     }
 
-    /// The node `rebooting` is not surveyed, so it need not answer now.
-    static func connect(_ invocation: Invocation, to entries: [Entry], rebooting: String? = nil)
-        throws -> [RemoteNode]
+    /// The nodes that answer, in the order of the entries, and why the others do not. The search ends early at a node that `isEnough`.
+    static func reach(
+        _ entries: [NodeEntry], with ssh: String, mayBeLocal: Bool = true,
+        until isEnough: (RemoteNode) -> Bool = { _ in false }
+    ) throws -> (nodes: [RemoteNode], failures: [String]) {
+        let loop = try Loop()
+        var untried = entries.map { ways(to: $0, with: ssh, mayBeLocal: mayBeLocal, loop)[...] }
+        var jobs: [ShellJob?] = try untried.map { try $0.first?.start(["survey"]) }
+        var (nodes, failures) = (
+            entries.map { _ in RemoteNode?.none }, entries.map { _ in [String]() }
+        )
+        while jobs.contains(where: { $0 != nil }),
+            !nodes.contains(where: { $0.map(isEnough) ?? false })
+        {
+            _ = loop.run(within: .seconds(60)) { jobs.contains { $0?.hasEnded ?? false } }
+            for case (let index, let job?) in jobs.enumerated() where job.hasEnded {
+                jobs[index] = nil
+                do {
+                    nodes[index] = try untried[index].popFirst()?.knowing(job.value())
+                } catch {
+                    failures[index].append("\(error)")
+                    // A host that is switched off is silent at its address too.
+                    if !"\(error)".contains("timed out") {
+                        jobs[index] = try untried[index].first?.start(["survey"])
+                    }
+                }
+            }
+        }
+        return (
+            nodes.compactMap { $0 },
+            zip(nodes, failures).filter { $0.0 == nil }.flatMap(\.1).uniqued
+        )
+    }
+
+    /// The ways to a node. Root needs no login on its own host.
+    private static func ways(
+        to entry: NodeEntry, with ssh: String, mayBeLocal: Bool = true, _ loop: Loop
+    )
+        -> [RemoteNode]
     {
         // If an option is given twice, ssh uses the first value, which is that of the operator.
-        let ssh =
-            (invocation.arguments[.ssh] ?? "ssh")
-            + " -T -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15 -o LogLevel=ERROR"
-        let loop = try Loop()
-        let nodes = entries.map {
-            RemoteNode(
-                name: $0.name, givenAddress: $0.address,
-                ssh: "\(ssh) -- \(shellQuoted($0.destination))", loop: loop)
-        }
-        let asked = nodes.filter { $0.name != rebooting }
-        let surveys = try asked.map { try $0.start(["survey"]) }.values(
-            whatToDo: "Nothing was changed. `ssh NODE` must work without a question, as root or "
-                + "as a user whose sudo needs no password. --nodes and --ssh say how to connect.")
-        return try zip(asked, surveys).map { try $0.knowing($1) }
-            + nodes.filter { $0.name == rebooting }
-    }
-
-    typealias Entry = (name: String, destination: String, address: String?)
-
-    private static func entries(_ invocation: Invocation, file: String) throws -> [Entry] {
-        guard let list = invocation.arguments[.hosts] else {
-            guard Files.exists(file) else {
-                throw invocation.misuse("there is no \(file), so name the nodes with --nodes")
-            }
-            return try ConfigurationText(file: file).nodes().map {
-                ($0.name, $0.address, $0.address)
-            }
-        }
-        return try list.split(separator: ",").map { entry in
-            let destination = String(entry.prefix { $0 != "=" })
-            let name = String(destination.split(separator: "@").last ?? "")
-            let address = NumericAddress(String(entry.dropFirst(destination.count + 1)))
-            guard !name.isEmpty, address != nil || !entry.contains("=") else {
-                throw invocation.misuse("--nodes takes [USER@]HOST[=ADDRESS], not \"\(entry)\"")
-            }
-            return (name, destination, address?.text)
+        let options =
+            "-T -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15 -o LogLevel=ERROR"
+        let commands =
+            mayBeLocal && geteuid() == 0 && entry.isThisHost
+            ? ["setsid --wait sh -c"]
+            : entry.destinations.map { "\(ssh) \(options) -- \(shellQuoted($0))" }
+        return commands.map {
+            RemoteNode(name: entry.name, givenAddress: entry.address, ssh: $0, loop: loop)
         }
     }
 
@@ -178,7 +188,38 @@ extension RemoteNode {
             let key = line.prefix { $0 != "=" }
             node.facts[key] = line.dropFirst(key.count + 1)
         }
+        // In the user's ssh, the same name may stand for a node of another cluster.
+        let addresses = node[.addresses].split(separator: " ").map(String.init)
+        if let givenAddress, !givenAddress.hasPrefix("127."), !addresses.isEmpty,
+            !addresses.contains(NumericAddress(givenAddress)?.text ?? "")
+        {
+            throw CommandFailure(
+                "\(name): ssh leads to a host that does not have the address \(givenAddress)")
+        }
         return node
+    }
+}
+
+extension Invocation {
+    /// The nodes of --nodes, or else those of the file.
+    func nodeEntries() throws -> [NodeEntry] {
+        let entries =
+            try arguments[.hosts].map { try $0.split(separator: ",").map(nodeEntry) }
+            ?? access.file().nodes()
+        guard !entries.isEmpty, entries.map(\.name) == entries.map(\.name).uniqued else {
+            throw misuse("the list of nodes is empty, or names a node twice")
+        }
+        return entries
+    }
+
+    func nodeEntry(_ word: Substring) throws -> NodeEntry {
+        let login = String(word.prefix { $0 != "=" })
+        let name = String(login.split(separator: "@").last ?? "")
+        let address = NumericAddress(String(word.dropFirst(login.count + 1)))
+        guard name.isSafeName, address != nil || !word.contains("=") else {
+            throw misuse("a node is [USER@]HOST[=ADDRESS], not \"\(word)\"")
+        }
+        return NodeEntry(name: name, address: address?.text, login: login)
     }
 }
 

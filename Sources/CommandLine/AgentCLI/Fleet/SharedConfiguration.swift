@@ -1,6 +1,7 @@
 // The configuration that all nodes share: agent.yaml, and the files that it names. This code reads
 // only the fields that it needs. The program of each node checks the rest, because it may have another version.
 
+import Planning
 import AgentRuntime
 import Base
 import ClusterState
@@ -26,17 +27,54 @@ struct ConfigurationText {
 
     /// The lines without keys, tokens, and the URLs of webhooks.
     var shownLines: [String] {
-        Self(configurationWithoutSecrets(lines.text), origin: origin).lines
+        Self(configurationWithoutSecrets(lines.text), origin: origin).lines.map {
+            $0.hasPrefix(Self.formerField + ":")
+                ? "\(Self.formerField): the deployment that runs, and the one for a rollback" : $0
+        }
     }
 
     func value(_ field: String) throws -> YAMLNode? {
         try YAMLNode(parsing: lines.text, file: origin)[field]
     }
 
-    func nodes() throws -> [(name: String, address: String)] {
+    func nodes() throws -> [NodeEntry] {
         try (value("nodes")?.elements ?? []).compactMap { entry in
-            (entry["address"] ?? entry).scalarText.map { (entry["name"]?.scalarText ?? $0, $0) }
+            (entry["address"] ?? entry).scalarText.map {
+                NodeEntry(
+                    name: entry["name"]?.scalarText ?? $0, address: $0,
+                    login: entry["ssh"]?.scalarText)
+            }
         }
+    }
+
+    /// The shared settings outside of the deployment, without comments and layout.
+    func nodeSettings() throws -> [String] {
+        let ignored = DeploymentFile.fields + [Self.formerField]
+        return try (YAMLNode(parsing: shared.lines.text, file: origin).members ?? [])
+            .filter { !ignored.contains($0.name) }.map { "\($0.name): \($0.value.asJSON.compact)" }
+            .sorted()
+    }
+
+    static let formerField = "also_allow"
+
+    /// The text as `apply` gives it to the nodes. `former` are the deployments that it must allow too.
+    func forNodes(allowing former: [Deployment]) throws -> ConfigurationText {
+        var result = shared
+        result.lines.removeAll {
+            $0 == AgentConfiguration.header || $0.hasPrefix(Self.formerField + ":")
+        }
+        // No line can be added to a file in JSON.
+        if result.lines.first(where: { !$0.isEmpty && !$0.hasPrefix("#") })?.hasPrefix("{") ?? false
+        {
+            return try ConfigurationText(
+                YAMLNode(parsing: lines.text, file: origin).text, origin: origin
+            ).forNodes(allowing: former)
+        }
+        result.lines.insert(AgentConfiguration.header, at: 0)
+        if !former.isEmpty {
+            result.set("\(Self.formerField): \(JSONValue.array(former.map(\.file.asJSON)).compact)")
+        }
+        return result
     }
 
     /// The file that a field names, if agent.yaml is at `place`.
@@ -56,13 +94,7 @@ struct ConfigurationText {
         lines.replaceSubrange(start..<rest.endIndex, with: [line])
     }
 
-    /// The lines that belong to one node. They are neither compared nor copied.
-    var ownLines: [String] {
-        lines.filter {
-            $0.hasPrefix("node:") || $0.hasPrefix("join:")
-                || ($0.first?.isLetter == true && $0.hasSuffix("# only this node"))
-        }
-    }
+    var ownLines: [String] { lines.filter(AgentConfiguration.isOwnLine) }
 
     /// This text with its node-specific lines replaced by those of `node`. Returns `node` unchanged if the result would
     /// differ from it only in the positions of these lines.
@@ -103,6 +135,15 @@ struct SharedConfiguration {
         if secret?.isJoinToken == true { token = self.named.removeValue(forKey: "secret_file") }
     }
 
+    var profile: NodeFile? { named["profile_file"] }
+    var apiKey: NodeFile? { named["api_key_file"] }
+
+    /// Nil if the file has a mistake.
+    var allowance: Allowance? {
+        try? AgentConfiguration(text: text.lines.text, profile: named["profile_file"]?.bytes ?? [])
+            .allowance
+    }
+
     /// The files that a node should have, by their paths. `current` is what the node has now.
     func files(replacing current: SharedConfiguration?, adding lines: [String] = []) throws
         -> [String: NodeFile]
@@ -119,17 +160,9 @@ struct SharedConfiguration {
         return files
     }
 
-    /// How the configuration of a node differs from this one. The secret and the key are never shown.
-    func differences(of node: SharedConfiguration?) -> [String] {
-        guard let node else { return ["there is no \(defaultConfiguration)"] }
-        let inProfile = changedLines(
-            from: node.named["profile_file"]?.text ?? "", to: named["profile_file"]?.text ?? "")
-        let hasSameKey = node.named["api_key_file"]?.key == named["api_key_file"]?.key
-        return changedLines(from: node.text.lines.text, to: text.adapted(to: node.text).lines.text)
-            + (inProfile.isEmpty ? [] : ["in the profile file:"] + inProfile)
-            + (node.secret?.key == secret?.key || token != nil || node.token != nil
-                ? [] : ["the secret is different"])
-            + (hasSameKey ? [] : ["the API key is different"])
+    /// Takes the text and the profile of a node.
+    mutating func adopt(_ other: SharedConfiguration) {
+        (text, named["profile_file"]) = (other.text, other.named["profile_file"])
     }
 
     /// Takes the files that this machine does not have from the first node that has them.
@@ -147,12 +180,11 @@ struct SharedConfiguration {
 }
 
 extension SharedConfiguration {
-    /// Reads a configuration on this machine.
-    init(file: String) throws {
-        let text = try ConfigurationText(file: file)
+    /// Reads the files that a configuration on this machine names.
+    init(local text: ConfigurationText) throws {
         var named: [String: NodeFile] = [:]
         for (field, _) in Self.fileFields {
-            guard let path = try text.path(field, beside: file), Files.exists(path) else {
+            guard let path = try text.path(field, beside: text.origin), Files.exists(path) else {
                 continue
             }
             named[field] = NodeFile(try Files.read(path))
@@ -163,7 +195,7 @@ extension SharedConfiguration {
     /// Reads the configuration of a node. Nil if the node has none.
     init?(of node: RemoteNode) throws {
         guard let text = try node.configurationText() else { return nil }
-        // A file with a syntax error names no other files. `config push` must be able to replace it.
+        // A file with a syntax error names no other files. `apply` must be able to replace it.
         let paths = Self.fileFields.compactMap { field in
             (try? text.path(field.name)).map { (field: field.name, path: $0) }
         }
@@ -171,16 +203,6 @@ extension SharedConfiguration {
         self.init(text: text, named: paths.reduce(into: [:]) { $0[$1.field] = files[$1.path] })
     }
 
-    /// The example configuration with these nodes.
-    init(forNew nodes: [RemoteNode]) {
-        var text = ConfigurationText(ConfigurationReference.text, origin: "the new configuration")
-        let entries = nodes.map { node in
-            let name = node.name.looksLikeAddress ? "" : "name: \(node.name), "
-            return "\n  - {\(name)address: \"\(node.address)\"}"
-        }
-        text.set("nodes:" + entries.joined())
-        self.init(text: ConfigurationText(text.lines.text, origin: text.origin))
-    }
 }
 
 extension RemoteNode {
@@ -192,6 +214,11 @@ extension RemoteNode {
 }
 
 extension NodeFile {
+    /// 256 bits. The default generator uses getrandom(2).
+    static func randomKey() -> NodeFile {
+        NodeFile((hexadecimal((0..<32).map { _ in UInt8.random(in: .min ... .max) }) + "\n").utf8)
+    }
+
     var isJoinToken: Bool { text.hasPrefix(JoinToken.prefix) }
 
     /// The content as a secret. The agent ignores white space around it.

@@ -140,7 +140,11 @@ struct WeightsCopy {
         let way = isDirect ? "directly with \(usesRsync ? "rsync" : "ssh")" : "through this machine"
         console.out(
             "\(node.name): copying \(way); \(size(offsets.reduce(0, +))) have already arrived")
-        if !isDirect { console.out("  the direct login fails on \(try login.complaint())") }
+        if !isDirect {
+            console.out(
+                "  that is slower, and `--ssh 'ssh -A'` may avoid it. The reason: \(try login.complaint())"
+            )
+        }
         var lines = zip(target.files, offsets).map { file, offset in
             let read = ["tail", "-c", "+\(offset + 1)", "\(directory)/\(file.name)"]
             let dd = [

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The steps that `install`, `upgrade`, `config`, `weights copy` and `maintain` run on a node, as root. Bash reads this text from
+# The steps that `apply`, `upgrade`, `uninstall`, `weights` and `maintain` run on a node, as root. Bash reads this text from
 # its standard input, followed by the calls. The arguments are two variables of ssh that sudo removes.
 set -euo pipefail
 umask 022
@@ -26,11 +26,12 @@ health() {
     case $code in 0) echo 3 ;; 3) echo 2 ;; *) echo 1 ;; esac
 }
 
-# show_status SECONDS waits for a leader, and prints the status. It fails if there is no leader.
-show_status() {
-    until [ "$(health)" -ge 2 ] || [ $SECONDS -ge "$1" ]; do sleep 1; done
-    ask glm-agent status || [ $? = 3 ]
-    ask glm-agent members --confirmed >/dev/null
+# Prints the processes of SGLang that no agent has started.
+foreign_engines() {
+    local pid
+    for pid in $(pgrep --full 'sglang[.]launch_server|sglang[ ]serve'); do
+        grep -qs -e GLM_AGENT_SHARD= -e /glm-agent.service "/proc/$pid/environ" "/proc/$pid/cgroup" || echo "$pid"
+    done
 }
 
 # Prints the kind of the package that owns the program. pip can put a program into /usr/bin too.
@@ -47,7 +48,8 @@ survey() {
     read -r _ _ address port <<<"$SSH_CONNECTION"
     printf '%s\n' "address=$address" "port=$port" "user=${SUDO_USER:-root}" "architecture=$(uname -m)" \
         "program=$(command -v glm-agent)" "version=$(glm-agent version)" "rsync=$(command -v rsync)" \
-        "package=$(package)" "runtime=$(command -v docker podman nerdctl | head -n 1)"
+        "package=$(package)" "runtime=$(command -v docker podman nerdctl | head -n 1)" \
+        "joins=$(grep -cs '^join: *true' $configuration)" "addresses=$(ip -o address | sed -E 's|.* inet6? ([^ /]*).*|\1|' | tr '\n' ' ')"
     [ -d /run/systemd/system ] || return 0
     printf '%s\n' "unit=$(unit ActiveState)" "enabled=$(unit UnitFileState)" \
         "started=$(date +%s -d "$(unit ExecMainStartTimestamp)")"
@@ -162,6 +164,25 @@ activate() {
     exit $code
 }
 
+# uninstall PATH… removes the agent, and these paths. Engines that no order has stopped are in the cgroup of the unit.
+uninstall() {
+    if [ "$(unit LoadState)" != not-found ]; then
+        systemctl disable --now --quiet glm-agent
+        systemctl kill --signal KILL glm-agent 2>/dev/null || true
+    fi
+    # The containers of engines are not in that cgroup.
+    local runtime
+    for runtime in $(command -v docker podman nerdctl); do
+        { "$runtime" ps --quiet --filter label=glm-agent 2>/dev/null || true; } | xargs --no-run-if-empty "$runtime" rm --force >/dev/null
+    done
+    if [ -e $configuration ] && command -v glm-agent >/dev/null; then glm-agent untune >&2; fi
+    rm -rf --one-file-system -- "$@" $commands $lock /run/glm-agent /usr/local/bin/glm-agent /usr/local/lib/glm-agent-stage-* \
+        /etc/systemd/system/glm-agent.service{,.d} /usr/local/share/{,doc/,bash-completion/completions/}glm-agent \
+        /usr/local/share/{man/man8/glm-agent.8*,zsh/site-functions/_glm-agent,fish/vendor_completions.d/glm-agent.fish}
+    [ ! -e "${configuration%/*}" ] || find "${configuration%/*}" -type d -empty -delete
+    systemctl daemon-reload
+}
+
 # --- Weights. A file stays in a hidden directory PARTIAL until it is verified.
 
 # Ends all processes of this connection when it breaks. Without a terminal, sshd does not end them.
@@ -173,7 +194,7 @@ end_with_connection() {
 }
 
 # list_weights DIRECTORY prints nothing if the directory does not exist.
-list_weights() { [ ! -e "$1" ] || glm-agent weights --json --model "$1"; }
+list_weights() { [ ! -e "$1" ] || glm-agent list-weights --json --model "$1"; }
 
 free_bytes() { if [ -e "$1" ]; then df -B1 --output=avail "$1" | tr -dc 0-9; else free_bytes "$(dirname "$1")"; fi; }
 
@@ -237,6 +258,8 @@ run_command() {
     rm -f "$file.code"
     boot >"$file.boot"
     sync "$file.boot" $commands
+    # The node stays drained as long as its command runs, even if the operator's machine is gone.
+    (while sleep 15 && kill -0 $$; do ask glm-agent record --renew || true; done) &>/dev/null 9>&- &
     GLM_AGENT_NODE=$2 bash -c "$3" &>"$file.log" 9>&- || code=$?
     if [ $code -le 128 ] || ! is_going_down; then echo $code >"$file.code" && sync "$file.code"; fi
 }

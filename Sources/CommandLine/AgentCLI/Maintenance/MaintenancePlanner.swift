@@ -7,35 +7,40 @@ import ClusterState
 import Planning
 import Profiles
 
-/// The groups stop and start first. Then the node is drained, gets the command, and is released.
+/// The groups stop and start first. Then the nodes are drained, get the command, and are released.
 struct MaintenanceStep: Hashable {
     var stop: [GroupName] = []
     var start: [GroupName] = []
-    var node: NodeID?
+    var nodes: [NodeID] = []
 
     var orders: [Order] {
-        stop.map { .stop($0) } + start.map { .start($0) }
-            + (node.map { [.cordon($0, .drain)] } ?? [])
+        stop.map { .stop($0) } + start.map { .start($0) } + nodes.map { .cordon($0, .drain) }
     }
 }
 
-extension MaintenanceRecord {
+extension Maintenance {
+    /// An unfinished maintenance with the same command continues. Any other one passes on its drains and its stops, unless an
+    /// operator has ended them.
+    init(checksum: String, nodes: [NodeID], in state: ReplicatedState) {
+        let new = "\(checksum)-\(state.nextSequence)"
+        self = state.maintenance ?? Maintenance(id: new, nodes: nodes)
+        if !id.hasPrefix(checksum) { (id, done) = (new, []) }
+        stopped.removeAll { !state.record(of: $0).isStoppedByOperator }
+        turns.removeAll { state.cordon(of: $0.node) == nil }
+        self.nodes = (nodes + turns.map(\.node)).uniqued
+        done.removeAll { [all = self.nodes] in !all.contains($0) }
+    }
+
     mutating func begin(_ step: MaintenanceStep, in state: ReplicatedState) {
         stopped = (stopped + step.stop).uniqued
-        guard let next = step.node, next != node else { return }
-        (node, formerCordon) = (next, state.cordon(of: next))
+        turns += step.nodes.filter { !turns.map(\.node).contains($0) }.map {
+            Turn(of: $0, in: state)
+        }
     }
 
     mutating func finish(_ step: MaintenanceStep) {
         stopped.removeAll(where: step.start.contains)
-        if let node = step.node { done = (done + [node]).uniqued }
-        releaseNode()
-    }
-
-    /// The orders that give the drained node the cordon that it had before.
-    var release: [Order] {
-        guard let node, formerCordon == nil || formerCordon == .cordon else { return [] }
-        return [.uncordon(node)] + (formerCordon.map { [.cordon(node, $0)] } ?? [])
+        (done, turns) = ((done + step.nodes).uniqued, [])
     }
 }
 
@@ -45,6 +50,8 @@ struct MaintenancePlan {
     let preview: Preview
     /// How often the floating address moves.
     let addressMoves: Int
+    /// How often the command runs, one time after the other, while no request is answered.
+    let commandsWithoutAnswer: Int
     /// The state afterwards.
     let end: ReplicatedState
 }
@@ -58,39 +65,76 @@ struct MaintenancePlanner {
     var holder: NodeID?
     /// The node on which the maintenance itself runs. It comes late too.
     var own: NodeID?
+    /// Whether all nodes get the command at the same time.
+    var isAllAtOnce = false
 
-    func plan(from record: MaintenanceRecord, in first: ReplicatedState) -> MaintenancePlan {
+    /// If a role must stop, the first fallback that avoids this serves meanwhile. Without one, all nodes may as well get the command at once.
+    mutating func choose(for record: inout Maintenance, in state: ReplicatedState) {
+        let commands = plan(from: record, in: state).commandsWithoutAnswer
+        guard commands > 0 else { return }
+        for index in (state.deployment?.fallbacks ?? []).indices where !state.isFallback {
+            var trial = record
+            trial.fallback = index
+            let plan = plan(from: trial, in: state)
+            if plan.commandsWithoutAnswer == 0, plan.preview.servesAtEnd { return record = trial }
+        }
+        isAllAtOnce = commands > 1
+    }
+
+    func plan(from record: Maintenance, in first: ReplicatedState) -> MaintenancePlan {
         var (planner, record, end) = (self, record, first)
-        var (steps, addressMoves) = ([MaintenanceStep](), 0)
+        var (steps, addressMoves, commands, hasEnded) = ([MaintenanceStep](), 0, 0, false)
         // What is under way ends first.
-        var due: [Order]? = []
-        let preview = Preview(in: cluster(first)) { state in
+        var due: [Order]? = [.maintain(.save(record))]
+        let preview = Preview(in: SchedulerInput(first, absent: absent)) { state in
             end = state
-            if let orders = due.take() { return orders }
+            if let orders = due.take() {
+                if steps.last?.nodes.isEmpty == false, first.isServing || first.maintenance != nil,
+                    !state.isServing
+                {
+                    commands += 1
+                }
+                return orders
+            }
             // A node takes at most three steps. The limit only guards against a plan that does not end.
-            guard steps.count < 10 * (nodes.count + 1), let step = planner.next(record, in: state)
-            else { return nil }
+            guard !hasEnded, steps.count < 10 * (nodes.count + 1),
+                let step = planner.next(record, in: state)
+            else {
+                defer { hasEnded = true }
+                return hasEnded ? nil : [.maintain(.save(record)), .maintain(.end)]
+            }
             steps.append(step)
-            if let node = step.node, node == planner.holder {
-                addressMoves += 1
-                planner.holder = state.plan?.routers.map(\.ranks[0].node).first { $0 != node }
+            if let holder = planner.holder, step.nodes.contains(holder) {
+                planner.holder = state.plan?.routers.map(\.ranks[0].node).first {
+                    !step.nodes.contains($0)
+                }
+                if planner.holder != nil { addressMoves += 1 }
             }
             record.begin(step, in: state)
-            due = record.release
+            due = record.turns.flatMap(\.release)
             record.finish(step)
             return step.orders
         }
-        return MaintenancePlan(steps: steps, preview: preview, addressMoves: addressMoves, end: end)
+        return MaintenancePlan(
+            steps: steps, preview: preview, addressMoves: addressMoves,
+            commandsWithoutAnswer: commands, end: end)
     }
 
     /// Nil when all is done.
-    func next(_ record: MaintenanceRecord, in state: ReplicatedState) -> MaintenanceStep? {
-        if let node = record.node { return turn(of: node, in: state) }
+    func next(_ record: Maintenance, in state: ReplicatedState) -> MaintenanceStep? {
+        let open = nodes.filter { !record.done.contains($0) }.sorted {
+            lateness([$0]) < lateness([$1])
+        }
+        if isAllAtOnce, !open.isEmpty || !record.turns.isEmpty {
+            let all = (record.turns.map(\.node) + open).uniqued
+            let groups = state.current.filter { $0.nodes.contains(where: all.contains) }.map(\.name)
+            return MaintenanceStep(stop: groups, nodes: all)
+        }
+        if record.turns.count > 1 { return MaintenanceStep(nodes: record.turns.map(\.node)) }
+        if let node = record.turns.first?.node { return turn(of: node, in: state) }
         let routers = record.stopped.filter { $0.role == .router }
         guard routers.isEmpty else { return MaintenanceStep(start: routers) }
 
-        let open = nodes.filter { !record.done.contains($0) }
-            .sorted { lateness([$0]) < lateness([$1]) }
         if let empty = open.first(where: { state.engines(on: $0).isEmpty }) {
             return turn(of: empty, in: state)
         }
@@ -144,7 +188,7 @@ struct MaintenancePlanner {
     private func turn(of node: NodeID, stopping: [GroupName] = [], in state: ReplicatedState)
         -> MaintenanceStep
     {
-        var step = MaintenanceStep(stop: stopping, node: node)
+        var step = MaintenanceStep(stop: stopping, nodes: [node])
         step.stop += outcome(of: step, in: state).state.running.filter {
             !$0.role.isEngine && $0.has(node)
         }.map(\.name)
@@ -157,7 +201,7 @@ struct MaintenancePlanner {
         preview: Preview, state: ReplicatedState
     ) {
         var (orders, end) = ([step.orders], state)
-        let preview = Preview(in: cluster(state)) {
+        let preview = Preview(in: SchedulerInput(state, absent: absent)) {
             end = $0
             return orders.popLast()
         }
@@ -180,13 +224,6 @@ struct MaintenancePlanner {
             && !loads.flatMap(\.nodes).contains(where: open.contains)
     }
 
-    /// An absent node keeps its ranks, and gets no new one.
-    private func cluster(_ state: ReplicatedState) -> SchedulerInput {
-        var seen = Observations(members: state.roster.nodes)
-        for node in absent { seen.absences[node] = Absence(for: .zero, hostAnswers: true) }
-        return SchedulerInput(
-            state, seen, at: state.ledger.last?.time ?? WallTime(millisecondsSinceEpoch: 0))
-    }
 }
 
 extension ReplicatedState {

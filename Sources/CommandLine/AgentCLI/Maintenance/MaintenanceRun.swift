@@ -17,9 +17,10 @@ struct MaintenanceRun {
     /// A line for the shell.
     let command: String
     let limit: Duration
-    var record: MaintenanceRecord
+    var record: Maintenance
+    var isAllAtOnce = false
     var mayInterrupt = false
-    /// The event of the last record that this run has written.
+    /// The number of the next event when the record was last saved.
     private(set) var saved: UInt64?
 
     private var control: ControlClient { invocation.control }
@@ -29,20 +30,20 @@ struct MaintenanceRun {
     private static let patience = Duration.seconds(120)
 
     func planner(_ status: ClusterStatus) -> MaintenancePlanner {
-        let nodes = hosts.map { NodeID($0.name) }
+        let nodes = record.nodes
         return MaintenancePlanner(
             nodes: nodes,
             absent: status.members.filter { $0.state != .alive }.map { NodeID($0.node) }
                 .filter { !nodes.contains($0) },
-            holder: status.routers.first { $0.holdsAddress == true }?.node.map { NodeID($0) },
-            own: control.isURL ? nil : NodeID(status.node))
+            holder: status.addressHolder,
+            own: control.isLocal ? NodeID(status.node) : nil, isAllAtOnce: isAllAtOnce)
     }
 
     mutating func run() throws {
         try save()
         while true {
             // A drained node may be rebooting. Its turn does its own waiting.
-            if record.node == nil { try waitForCalm() }
+            if record.turns.isEmpty { try waitForCalm() }
             let (planner, state) = (planner(try control.status()), try control.state())
             guard let step = planner.next(record, in: state) else { break }
             guard mayInterrupt || !planner.outcome(of: step, in: state).preview.interrupts else {
@@ -52,64 +53,108 @@ struct MaintenanceRun {
             }
             try perform(step, in: state)
         }
-        record.isFinished = true
-        try save()
+        try tell(.end)
+        try waitForCalm()
+    }
+
+    /// After a failure. If another run has taken over, the maintenance is not this one's to suspend.
+    func suspend() throws {
+        guard let agreed = try control.state().maintenance, agreed.runner == record.runner,
+            agreed.renewedAt != nil
+        else { return }
+        try tell(.suspend)
     }
 
     private mutating func perform(_ step: MaintenanceStep, in state: ReplicatedState) throws {
         console.out(step.text)
-        let isNew = record.node == nil
-        if let node = step.node, isNew { try checkQuorum(without: node.name) }
+        if record.turns.isEmpty, step.nodes.count == 1 {
+            try checkQuorum(without: step.nodes[0].name)
+        }
         record.begin(step, in: state)
         try save()
         try step.orders.forEach(give)
-        if let node = step.node, let host = hosts.first(where: { $0.name == node.name }) {
-            if !record.done.contains(node) { try work(on: host) }
-            try record.release.forEach(give)
-            console.out("\(node): done")
-        }
+        let open = step.nodes.filter { !record.done.contains($0) }.map(\.name)
+        try work(on: hosts.filter { open.contains($0.name) })
+        try record.turns.flatMap(\.release).forEach(give)
+        for node in step.nodes { console.out("\(node): done") }
         record.finish(step)
         try save()
     }
 
-    private mutating func work(on host: RemoteNode) throws {
-        let job = RemoteCommand(host: host, name: "\(record.id)-\(host.name)", line: command)
+    /// A node whose command fails does not keep the others from being finished.
+    private mutating func work(on hosts: [RemoteNode]) throws {
+        let jobs = hosts.map { RemoteCommand(host: $0, maintenance: record, line: command) }
+        let started = try start(
+            jobs.filter {
+                try state(of: $0, whileIt: [.unreachable, .goingDown], "is not up").mustRun
+            })
+        let results = jobs.map { job in
+            Result {
+                try wait(for: job, begunAs: started[job.host.name])
+                console.show(try job.output())
+                return job.host.name
+            }
+        }
+        let finished = results.compactMap { try? $0.get() }
+        try waitForDoctor(on: finished)
+        record.done += finished.map { NodeID($0) }
+        try save()
+        for result in results { _ = try result.get() }
+    }
+
+    private mutating func start(_ jobs: [RemoteCommand]) throws -> [String: ShellJob] {
+        guard !jobs.isEmpty else { return [:] }
+        for job in jobs { try waitForCalm(emptying: NodeID(job.host.name)) }
+        let report: DoctorReport = try control.last("/v1/doctor") { _ in }
+        for (index, turn) in record.turns.enumerated() where turn.formerErrors == nil {
+            record.turns[index].formerErrors = report.errors(on: turn.node.name).map(\.key).uniqued
+        }
+        try save()
+        if record.turns.count == 1 {
+            try handOver(from: jobs[0].host.name)
+            try checkQuorum(without: jobs[0].host.name)
+        }
+        // The command may reboot this machine, so the others must have begun.
+        let own = control.isLocal ? try control.status().node : nil
+        let others = jobs.filter { $0.host.name != own }
+        var started = Dictionary(
+            uniqueKeysWithValues: try others.map { ($0.host.name, try $0.start()) })
+        for job in jobs where job.host.name == own {
+            for other in others { _ = try state(of: other, whileIt: [.new], "has not begun") }
+            started[job.host.name] = try job.start()
+        }
+        return started
+    }
+
+    private func state(
+        of job: RemoteCommand, whileIt passing: [RemoteCommand.State], _ text: String
+    ) throws -> RemoteCommand.State {
         var found = RemoteCommand.State.unreachable
         try follow(settling: .zero, stall: Self.patience) {
             found = try job.state()
-            return [.unreachable, .goingDown].contains(found)
-                ? [Pending(subject: host.name, state: "is not up")] : []
+            return passing.contains(found) ? [Pending(subject: job.host.name, state: text)] : []
         }
-        if found.mustRun {
-            try waitForCalm(emptying: NodeID(host.name))
-            record.formerErrors =
-                try record.formerErrors ?? errors(on: host.name).map(\.key).uniqued
-            try save()
-            try handOver(from: host.name)
-            try checkQuorum(without: host.name)
-            try wait(for: job, begunAs: job.start())
-        } else {
-            try wait(for: job, begunAs: nil)
-        }
-        console.show(try job.output())
-        try waitForDoctor(on: host.name)
-        record.done.append(NodeID(host.name))
-        try save()
+        return found
     }
 
     // MARK: - Orders
 
-    /// Stops this run if another one has written a record, because two runs could take two nodes down.
+    /// Stops this run if it has lost the lease, because two runs could take two nodes down.
     private mutating func save() throws {
-        let last = try control.state().lastMaintenance
-        guard saved == nil || last == nil || last?.event.sequence == saved else {
-            throw CommandFailure("another `glm-agent maintain` has taken over")
+        let state = try control.state()
+        guard
+            saved == nil
+                || state.maintenance?.runner == record.runner && state.maintenance?.renewedAt != nil
+        else {
+            throw CommandFailure(
+                "the maintenance was ended, or another `glm-agent maintain` has taken over")
         }
-        guard saved == nil || last?.record != record else { return }
-        var body = OrderBody()
-        body.text = record.text
-        try post("/v1/record", body)
-        saved = try control.state().lastMaintenance?.event.sequence
+        try tell(.save(record))
+        saved = state.nextSequence
+    }
+
+    private func tell(_ order: MaintenanceOrder) throws {
+        try post("/v1/maintain", OrderBody(order))
     }
 
     private func give(_ order: Order) throws {
@@ -157,7 +202,13 @@ struct MaintenanceRun {
     private func follow(settling: Duration, stall: Duration, _ pending: () throws -> [Pending])
         throws
     {
+        var renewed = currentInstant()
         let ending = try invocation.follow(within: limit, settling: settling, stallTimeout: stall) {
+            if currentInstant() - renewed >= Maintenance.renewal {
+                // While the nodes reboot, the cluster may have no leader. `save` notices a lease that has ended.
+                let _: OrderAnswer? = try? control.post("/v1/maintain", OrderBody(.renew))
+                renewed = currentInstant()
+            }
             do {
                 return GoalState(pending: try pending())
             } catch let error as CommandFailure where error.mayPass {
@@ -232,7 +283,7 @@ struct MaintenanceRun {
                 // A soft reboot keeps the kernel and its boot ID, but it ends the agent too.
                 let hasRestarted = try control.state().ledger.contains { event in
                     guard case .lost(let nodes) = event.content else { return false }
-                    return event.sequence > saved ?? 0 && nodes.contains(NodeID(node))
+                    return event.sequence >= saved ?? 0 && nodes.contains(NodeID(node))
                 }
                 let why = "\(node): the command was killed, and the node has not rebooted\n"
                 return hasRestarted
@@ -241,39 +292,56 @@ struct MaintenanceRun {
         }
     }
 
-    private func waitForDoctor(on node: String) throws {
+    private func waitForDoctor(on nodes: [String]) throws {
+        guard !nodes.isEmpty else { return }
         var old: [String] = []
         try wait { status in
-            guard status.members.contains(where: { $0.node == node && $0.state == .alive }) else {
-                let why = "the agent of \(node) is not back. Read `journalctl -u glm-agent` there."
-                return [Pending(subject: node, state: "has no agent yet", obstacle: .passing(why))]
+            let absent = nodes.filter { node in
+                !status.members.contains { $0.node == node && $0.state == .alive }
             }
-            let all = try errors(on: node)
-            // Versions differ until the last node is done.
-            let tolerated = (record.formerErrors ?? []).filter { $0 != "\(Check.answers)" }
-            let new = all.filter { !(tolerated + ["\(Check.versions)"]).contains($0.key) }
-            old = all.map(\.text)
-            guard let first = new.first else { return [] }
-            let why = (["\(node) does not pass the doctor:"] + new.map(\.text)).joined(
-                separator: "\n    ")
-            return [
-                Pending(
-                    subject: node, state: "does not pass the doctor: \(first.text)",
-                    obstacle: .passing(why))
-            ]
+            guard absent.isEmpty else {
+                return absent.map {
+                    let why =
+                        "the agent of \($0) is not back. Read `journalctl -u glm-agent` there."
+                    return Pending(subject: $0, state: "has no agent yet", obstacle: .passing(why))
+                }
+            }
+            let report: DoctorReport = try control.last("/v1/doctor") { _ in }
+            old = nodes.flatMap { node in report.errors(on: node).map { "\(node): \($0.text)" } }
+            return nodes.compactMap { node in
+                // Versions differ until the last node is done.
+                let former = record.turns.first { $0.node.name == node }?.formerErrors ?? []
+                let tolerated = former.filter { $0 != "\(Check.answers)" } + ["\(Check.versions)"]
+                let new = report.errors(on: node).filter { !tolerated.contains($0.key) }.map(\.text)
+                let why = (["\(node) does not pass the doctor:"] + new).joined(separator: "\n    ")
+                return new.first.map {
+                    Pending(
+                        subject: node, state: "does not pass the doctor: \($0)",
+                        obstacle: .passing(why))
+                }
+            }
         }
-
-        console.warn(old.map { "\(node): \($0)" })
+        console.warn(old)
     }
+}
 
-    /// The doctor's errors that concern a node or the whole cluster, each with the name of its check.
-    private func errors(on node: String) throws -> [(key: String, text: String)] {
-        let report: DoctorReport = try control.last("/v1/doctor") { _ in }
-        let found = report.findings.filter {
+extension DoctorReport {
+    /// The errors that concern a node or the whole cluster, each with the name of its check.
+    fileprivate func errors(on node: String) -> [(key: String, text: String)] {
+        let found = findings.filter {
             $0.severity == .error && ($0.node == nil || $0.node?.name == node)
-        }.map { ("\($0.check)", "\($0.evidence); \($0.remedy)".printable) }
-        let isExamined = !report.unexamined.contains(NodeID(node))
-        return found + (isExamined ? [] : [("unexamined", "its dies cannot be examined")])
+        }
+        .map { ("\($0.check)", "\($0.evidence); \($0.remedy)".printable) }
+        return found
+            + (unexamined.contains(NodeID(node))
+                ? [("unexamined", "its dies cannot be examined")] : [])
+    }
+}
+
+extension OrderBody {
+    init(_ order: MaintenanceOrder) {
+        self.init()
+        maintenance = order
     }
 }
 
@@ -285,7 +353,9 @@ extension ClusterStatus {
 
     fileprivate var lacksRole: Bool {
         groups.contains { group in
-            groups.allSatisfy { $0.role != group.role || $0.state == .stopped }
+            groups.allSatisfy {
+                $0.role != group.role || $0.state == .stopped || $0.availability.unplaced
+            }
         }
     }
 

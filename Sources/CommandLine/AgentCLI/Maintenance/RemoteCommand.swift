@@ -1,14 +1,19 @@
 // The operator's command on one node. The node keeps its output and its result in files, so neither a reboot nor a lost
 // connection hides what happened.
 
+import ClusterState
 import Base
 import EventLoop
 
 struct RemoteCommand {
     let host: RemoteNode
     /// The name of its files on the node.
-    let name: String
-    let line: String
+    private let name: String
+    private let line: String
+
+    init(host: RemoteNode, maintenance: Maintenance, line: String) {
+        (self.host, name, self.line) = (host, "\(maintenance.id)-\(host.name)", line)
+    }
 
     enum State: Hashable {
         case new, running, goingDown, unreachable

@@ -1,4 +1,4 @@
-// The changed settings of `glm-agent plan --diff FILE`, and the changed environment variables and arguments of every rank.
+// The changed settings of `glm-agent apply`, and the changed environment variables and arguments of every rank.
 
 import Base
 import ClusterState

@@ -58,7 +58,7 @@ struct MembersView {
             text.map { "\(members.map(\.node).joined(separator: ", ")): \($0.printable)" }
         }
         let tokens = answer.joinTokens.map {
-            "\($0.node) has an open join token until \($0.expires). To withdraw it: glm-agent members withdraw-token \($0.node)"
+            "\($0.node) has an open join token until \($0.expires). To withdraw it: glm-agent members join-token \($0.node) --lifetime 1s"
         }
         return (screen.lines(table) + differences + tokens).text
     }

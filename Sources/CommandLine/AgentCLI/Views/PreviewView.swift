@@ -1,4 +1,4 @@
-// What an order would do. Every order and `plan --diff` show this view.
+// What an order would do. Every order shows this view.
 
 import Profiles
 import Base

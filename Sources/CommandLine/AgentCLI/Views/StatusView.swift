@@ -47,7 +47,8 @@ struct StatusView {
             ("as of", age),
         ]
         let endpoint = status.endpoint.map { [("endpoint", $0.printable)] } ?? []
-        return (rows + endpoint).map { "\($0.0.padded(to: 8))  \($0.1)" }
+        let maintenance = status.maintenance.map { [("maintain", $0.text)] } ?? []
+        return (rows + endpoint + maintenance).map { "\($0.0.padded(to: 8))  \($0.1)" }
     }
 
     /// Whether the cluster is ready. If not, the most important reason follows. The complete list of reasons is below.

@@ -93,7 +93,7 @@ struct Follower {
         guard now - began >= limit else { return nil }
         let missing = progress.pending.map { "\($0.subject): \($0.state)" }.joined(separator: "; ")
         return .late(
-            "not done within \(shortDuration(limit)); still missing: \(missing)\n"
+            "not done within \(limit < .seconds(600) ? limit.wholeSeconds : shortDuration(limit)); still missing: \(missing)\n"
                 + "  An accepted order remains in force. `glm-agent status` shows the progress. To wait longer, "
                 + "use --timeout.")
     }

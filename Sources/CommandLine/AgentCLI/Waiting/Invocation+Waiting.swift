@@ -18,7 +18,7 @@ extension OptionSpec {
     /// The options of all orders that wait.
     static let waiting: [OptionSpec] = [.wait, .noWait, .waitLimit]
     /// The options of all orders that change what runs.
-    static let previewing: [OptionSpec] = [.socket, .json, .preview, .yes]
+    static let previewing: [OptionSpec] = [.socket, .config, .json, .preview, .yes]
     /// The options of all orders that replace groups.
     static let replacing = previewing + [.atOnce, .noBorrow] + waiting
 }
@@ -40,8 +40,9 @@ extension Invocation {
         ) { try control.post(path, body) }
         let view = PreviewView(preview: dryRun.preview, screen: console.screen)
         if arguments.has(.preview) { return show(dryRun) { _ in view.text } }
-        prose?.show(view.text)
-        if dryRun.preview.interrupts, try !confirms("this order interrupts the service") {
+        let isNews = accepted.map { dryRun.preview.interrupts && !$0.interrupts } ?? true
+        if isNews { prose?.show(view.text) }
+        if isNews, dryRun.preview.interrupts, try !confirms("this order interrupts the service") {
             return .failure
         }
         (body.dryRun, body.interrupt) = (nil, dryRun.preview.interrupts)

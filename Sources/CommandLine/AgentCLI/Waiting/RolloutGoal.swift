@@ -11,6 +11,8 @@ import Supervision
 struct RolloutGoal: Goal {
     /// A revision that was undone before this order.
     var undoneBefore: UInt64?
+    /// Before the first start, the operator may still copy the weights, or end the engines of the scripts.
+    var isFirstStart = false
 
     func progress(at status: ClusterStatus) -> GoalState {
         if let undone = status.undone, undone.revision != undoneBefore {
@@ -25,6 +27,17 @@ struct RolloutGoal: Goal {
         }
         var progress = ServingGoal(skipsStopped: true).progress(at: status)
         progress.addRollout(of: status)
+        let awaited = status.allGroups.filter { group in
+            isFirstStart
+                && group.gate.contains {
+                    $0.effect == .blocks && [.weights, .holders, .ports].contains($0.check)
+                }
+        }
+        if !awaited.isEmpty {
+            progress.pending = progress.pending.map {
+                Pending(subject: $0.subject, state: $0.state)
+            }
+        }
         if status.wanted != .stopped {
             let stopped = status.allGroups.filter { $0.state == .stopped }.map(\.name)
             progress.done =

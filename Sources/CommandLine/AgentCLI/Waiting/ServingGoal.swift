@@ -77,7 +77,7 @@ struct ServingGoal: Goal {
         if group.state == .waiting, group.availability.unplaced {
             return .passing(
                 "\(group.name) waits \(group.why.printable)\n  Start the missing agents (`systemctl start glm-agent` there), "
-                    + "uncordon nodes, or add a node (`glm-agent members add`).")
+                    + "uncordon nodes, or add a node with `glm-agent apply`.")
         }
         guard [.waiting, .stopping].contains(group.state), !status.hasSpare else {
             return nil
@@ -87,7 +87,7 @@ struct ServingGoal: Goal {
             return .passing(
                 "\(group.name) waits for \(node), whose agent \(absence.how), and no spare can take "
                     + "its rank. Start the agent (`systemctl start glm-agent` there), or add a node "
-                    + "(`glm-agent members add`).")
+                    + "with `glm-agent apply`.")
         }
         return nil
     }

@@ -24,6 +24,11 @@ extension ClusterStatus {
         }
     }
 
+    /// The node with the floating address.
+    var addressHolder: NodeID? {
+        routers.first { $0.holdsAddress == true }?.node.map { NodeID($0) }
+    }
+
     /// Whether a node is present that has no rank and may get one.
     var hasSpare: Bool {
         let holders = groups.flatMap(\.ranks).map(\.node)

@@ -88,7 +88,7 @@ extension FileDefect {
 
     fileprivate var remedy: String {
         let copy =
-            "download it again, or run glm-agent weights copy --from NODE with a node that has it"
+            "download it again, or run glm-agent weights --from NODE with a node that has it"
         return switch (kind, part) {
         case (.pointer, _): "run git lfs pull in the directory of the weights"
         case (.unreadable, _): "make the file readable"

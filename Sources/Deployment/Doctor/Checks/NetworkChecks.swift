@@ -48,7 +48,7 @@ extension Checker {
             if let error = survey.error {
                 report(
                     .unknown, node, "cannot ask who has the endpoint \(survey.address): \(error)",
-                    remedy: "run the agent under the unit that `glm-agent install` writes")
+                    remedy: "run the agent under the unit that `glm-agent apply` writes")
             } else if survey.interface == nil {
                 report(
                     .error, node,

@@ -153,7 +153,7 @@ extension Checker {
                 remedy: "copy the weights there")
         }
         let remedy =
-            "run glm-agent weights copy --from NODE with a node that has the right files, and remove surplus files"
+            "run glm-agent weights --from NODE with a node that has the right files, and remove surplus files"
         compare(
             .error, "config.json",
             digests.compactMap { node, digest in digest.configurationHash.value.map { (node, $0) }

@@ -20,7 +20,9 @@ extension TestCluster {
         let code = try command.exitCode()
         guard code != 4 else { return nil }
         let status = try validStatus(JSONValue(parsing: command.output))
-        guard code == (status.json["ready"] == true ? 0 : 3) else {
+        let isWanted =
+            status.json["ready"] == true && status.json["service"]?["cause"] != "fallback"
+        guard code == (isWanted ? 0 : 3) else {
             throw TestFailure("status gave \(code), reasons: \(status.reasons)")
         }
         return status
@@ -34,6 +36,21 @@ extension TestCluster {
         guard let response = try? HTTPClient.sendAndWait(request) else { return nil }
         try check(response.status == .ok, "status of \(node.name): \(response.bodyText)")
         return try Status(json: JSONValue(parsing: response.body))
+    }
+
+    /// Gives an order about a member that `apply` or `maintain` would give. The code is 0 if the cluster accepts it.
+    func order(_ order: String, _ member: TestNode, at address: String? = nil, on node: TestNode)
+        throws -> (code: Int32, output: String)
+    {
+        let body: JSONValue = [
+            "order": order.json, "node": member.name.json,
+            "address": (address ?? member.address).json,
+        ]
+        var request = HTTPClientRequest.json(
+            .post, "http://agent/v1/members", body, timeout: timeout)
+        request.unixSocketPath = node.socket
+        let response = try HTTPClient.sendAndWait(request)
+        return (response.status == .ok ? 0 : 1, response.bodyText)
     }
 
     /// Lets the agent apply all that is agreed, because a test often acts on one node and then asks another one.

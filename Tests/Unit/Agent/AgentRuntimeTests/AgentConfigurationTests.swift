@@ -430,7 +430,7 @@ import YAML
         "overrides: {environment: {HF_TOKEN: <secret>}}",
         "notify: [{url: 'https://h/', format: feishu, secret: <secret>}]",
     ])
-    func `a file whose secrets were hidden by config show is refused`(line: String) {
+    func `a file whose secrets were hidden for people is refused`(line: String) {
         let error = #expect(throws: ConfigurationError.self) {
             try parse(Self.smallest + line + "\n")
         }

@@ -26,7 +26,7 @@ import YAML
         let path = "/tmp/glm-deployment-\(UInt64.random(in: 0...UInt64.max)).yaml"
         try Files.replace(path, with: Array(text.utf8))
         defer { unlink(path) }
-        return try DeploymentFile(path, ifMissing: "") { try #require(inForce) }
+        return try DeploymentFile(path, ifMissing: "") { inForce }
     }
 
     private func changes(_ new: String, from old: String = "") throws -> [String] {
@@ -91,10 +91,10 @@ import YAML
         }
     }
 
-    @Test func `a whole file has the same deployment, and its other settings are named`() throws {
+    @Test func `a whole file has the same deployment, and its other settings too`() throws {
         let nodes = "cluster: glm\nnodes: [10.0.0.1, 10.0.0.2, 10.0.0.3, 10.0.0.4]\npeer_port: 7\n"
         let whole = try read(nodes + Self.smallest)
-        #expect(whole.nodeSettings == ["nodes", "peer_port"] && whole.cluster == "glm")
+        #expect(whole.whole?.peerPort == 7 && whole.cluster == "glm")
         #expect(try whole.deployment == read(Self.smallest).deployment)
     }
 

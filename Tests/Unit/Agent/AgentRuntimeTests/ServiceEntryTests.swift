@@ -90,7 +90,7 @@ import YAML
         (all + "overrides: {router: {arguments: {--host: 127.0.0.1}}}", "needs routers on"),
         (all + "overrides: {router: {arguments: {--api-key: k}}}", "another --api-key"),
         ("api_key_file: /k\ngroups: {router: 0}", "needs a router"),
-        ("api_key_file: k", "an absolute path"),
+        ("api_key_file: \"{k}\"", "a path without braces"),
         ("fallback: [glm]", "glm"),
         (all + "overrides: {environment: {A: '{store}'}}", "in the fallback \(mixed)"),
     ])

@@ -30,7 +30,7 @@ private let shardReasons: [(ShardReason?, String)] = [
     (
         .notAllowed(.unlisted("/w", in: .directories, on: node)),
         "the file of n2 does not allow `/w`. Add it to "
-            + "`allow.directories` in the files of all nodes, with `glm-agent config push`"
+            + "`allow.directories` in the files of all nodes"
     ),
     (.notAllowed(.invalidProfile(name: "p", error: "e")), "the profile p cannot be read: e"),
     (

@@ -150,6 +150,7 @@ extension Sample {
         Sample("drain", order: .cordon(NodeID("节点-2"), .drain)),
         Sample("drain by force", order: .cordon(node, .force)),
         Sample("uncordon", order: .uncordon(node)),
+        Sample("maintain", order: .maintain(.save(maintenance))),
         Sample("record", order: .record(.drill("kill-shard", target: "decode-0/1"))),
     ]
 
@@ -188,6 +189,7 @@ extension Sample {
             changed { $0.service.current = Service(.reduced, because: .noNodes) }
         ),
         ("an outage", changed { $0.service = outage }),
+        ("a maintenance", changed { $0.maintenance = maintenance }),
     ]
 
     static let transaction: [Sample] =
@@ -309,7 +311,8 @@ extension Sample {
             .cordoned(node, .drain), .cordoned(node, nil), .added(second),
             .removed(node), .voterSet(node, mayVote: true), .recovered(node),
             .invited(node, expires: time), .identified(KeyedNode(node, key: key)), .uninvited(node),
-            .revoked(node), .ordered(.lead(node)), .ordered(.external("the upgrade to 1.2")),
+            .revoked(node), .ordered(.maintenance(.expired)), .ordered(.lead(node)),
+            .ordered(.external("the upgrade to 1.2")),
             .ejected(InstanceID(decode.name, generation), ejection),
             .notServing(.failure, capacity), .reduced(nil, capacity), .serving(after: .seconds(1)),
             .restored(after: nil),
@@ -322,10 +325,21 @@ extension Sample {
             .gate(of: group, evidence: "die 5 is held", .error),
         ]
         for cause in causes { state.taint(node, cause, at: time) }
+        state.maintenance = maintenance
         let authors: [Revision.Author] = [
             .file(of: node), .order(nil), .fallback(of: 2), .retry(of: 2),
             .undo(of: 4, decodeID, failure.reason),
         ]
         state.revisions = authors.enumerated().map { revision(UInt64($0 + 8), by: $1) }
+    }
+}
+
+extension Sample {
+    fileprivate static var maintenance: Maintenance {
+        var maintenance = Maintenance(id: "0a1b2c3d-7", nodes: [node])
+        (maintenance.turns, maintenance.stopped) = (
+            [.init(of: node, in: ReplicatedState())], [GroupName("decode-0")]
+        )
+        return maintenance
     }
 }

@@ -104,7 +104,7 @@ import Testing
         ("glm-agent render ", ["PROFILES", "--nodes"], ["show"]),
         ("glm-agent why ", ["NAMES-group"], ["PROFILES", "NAMES-node"]),
         ("glm-agent logs ", ["NAMES-shard", "--since"], ["NAMES-node"]),
-        ("glm-agent members ", ["add", "join-token", "revoke"], ["NAMES-node"]),
+        ("glm-agent members ", ["join-token", "revoke"], ["NAMES-node"]),
         ("glm-agent members remove ", ["NAMES-node"], ["NAMES-group"]),
     ])
     func `bash offers only completions that fit`(

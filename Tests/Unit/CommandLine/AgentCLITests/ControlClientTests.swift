@@ -101,7 +101,7 @@ struct ControlClientTests {
             "HTTP/1.1 \(status)\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)"
         let lines = [
             "why prefil-0", "restart prefil-0", "logs prefil-0/0", "cordon nod-1",
-            "members promote nod-1", "inventory nod-1",
+            "members remove nod-1", "inventory nod-1",
         ]
         let directory = try TemporaryDirectory()
         let agent = try CannedAgent(
@@ -114,7 +114,7 @@ struct ControlClientTests {
         }
     }
 
-    @Test(arguments: ["apply", "plan --json --diff"])
+    @Test(arguments: ["apply", "apply --json --dry-run"])
     func `a file of another cluster is refused after the warnings about misspelt names`(
         command: String
     ) throws {

@@ -16,11 +16,14 @@ import Testing
     /// A cluster in which all groups and two routers serve, after these orders.
     func cluster(
         _ name: String = narrow, groups: Int = 3, nodes count: Int = 6, memfabric: String = "1.3.0",
-        after orders: [Order] = []
+        hasFallback: Bool = false, after orders: [Order] = []
     ) throws -> ReplicatedState {
         let profile = try ProfileCatalog.profile(named: name)
             .scaled(to: [.prefill: groups, .mixed: groups, .router: 2])
-        let deployment = Deployment(profile: profile, modelPath: "/model", engine: .sglang)
+        var deployment = Deployment(profile: profile, modelPath: "/model", engine: .sglang)
+        deployment.fallbacks =
+            hasFallback
+            ? [try ProfileCatalog.profile(named: Self.mixed).scaled(to: [.router: 2])] : []
         let nodes = (1...count).map { ConfiguredNode(node: node($0), address: "10.0.0.\($0)") }
         var plan = Scheduler.schedule(deployment, on: nodes.map { $0.candidate() })
         plan.revision = 1
@@ -45,9 +48,9 @@ import Testing
     {
         let nodes = only?.map(node) ?? state.roster.nodes.map(\.node)
         let plan = MaintenancePlanner(nodes: nodes, holder: holder)
-            .plan(from: MaintenanceRecord(id: "a-1"), in: state)
+            .plan(from: Maintenance(id: "a-1", nodes: nodes), in: state)
         #expect(
-            plan.steps.compactMap(\.node).sorted() == nodes.sorted(), "\(plan.steps.map(\.text))")
+            plan.steps.flatMap(\.nodes).sorted() == nodes.sorted(), "\(plan.steps.map(\.text))")
         #expect(plan.preview.stuck.isEmpty && plan.preview.servesAtEnd)
         return plan
     }
@@ -73,7 +76,7 @@ import Testing
     @Test(arguments: [1, 2])
     func `the node with the floating address comes last`(holder: Int) throws {
         let plan = plan(try cluster(), holder: node(holder))
-        #expect(plan.steps.compactMap(\.node).last == node(holder))
+        #expect(plan.steps.flatMap(\.nodes).last == node(holder))
         #expect(plan.addressMoves == 1 && plan.preview.loads == 4)
         #expect(plan.preview.lowest.map(\.serving) == [2, 1])
     }
@@ -99,26 +102,79 @@ import Testing
         #expect(plan(try cluster(memfabric: "1.0.8")).preview.interrupts)
     }
 
+    @Test(arguments: [(4, false, true, 1, 1), (4, true, false, 2, 0), (6, true, false, 0, 0)])
+    func `without room the fallback serves, or all nodes get the command at once`(
+        nodes: Int, hasFallback: Bool, isAllAtOnce: Bool, loadsWithoutAnswer: Int,
+        commandsWithoutAnswer: Int
+    ) throws {
+        let state = try cluster(Self.wide, groups: 1, nodes: nodes, hasFallback: hasFallback)
+        var record = Maintenance(id: "a-1", nodes: (1...nodes).map(node))
+        var planner = MaintenancePlanner(nodes: record.nodes)
+        planner.choose(for: &record, in: state)
+        let plan = planner.plan(from: record, in: state)
+        #expect(planner.isAllAtOnce == isAllAtOnce, "\(plan.steps.map(\.text))")
+        #expect(
+            [plan.preview.loadsWithoutAnswer, plan.commandsWithoutAnswer] == [
+                loadsWithoutAnswer, commandsWithoutAnswer,
+            ])
+        #expect(plan.steps.flatMap(\.nodes).sorted() == record.nodes)
+        #expect(plan.preview.servesAtEnd && plan.end.taints.isEmpty && plan.end.maintenance == nil)
+        #expect(plan.end.deployment == state.deployment)
+    }
+
+    /// A maintenance in the middle of its turn on node-3.
+    private func underWay(done: [Int] = [6], then more: [Order] = []) throws -> ReplicatedState {
+        var record = Maintenance(id: "a-1", nodes: (1...6).map(node))
+        let step = MaintenanceStep(stop: [GroupName("prefill-2")], nodes: [node(3)])
+        record.done = done.map(node)
+        record.begin(step, in: try cluster())
+        return try cluster(after: [.maintain(.save(record))] + step.orders + more)
+    }
+
     @Test
     func `only the same command continues, but any command takes over the drain and the stops`()
         throws
     {
-        let last = MaintenanceRecord(
-            id: "a-1", done: [node(6)], stopped: [GroupName("prefill-2")], node: node(3),
-            formerCordon: .cordon, formerErrors: [])
-        let written = Order.record(.external(last.text))
-        func begin(_ checksum: String, _ orders: [Order]) throws -> MaintenanceRecord {
-            MaintenanceRecord(
-                checksum: checksum, nodes: (1...6).map(node), in: try cluster(after: orders),
-                startsOver: false)
+        let (state, nodes) = (try underWay(), (1...6).map(node))
+        #expect(Maintenance(checksum: "a", nodes: nodes, in: state) == state.maintenance)
+        let other = Maintenance(checksum: "b", nodes: nodes, in: state)
+        #expect(
+            other.done.isEmpty && other.turns.map(\.node) == [node(3)] && other.stopped.count == 1)
+        let released = Maintenance(
+            checksum: "a", nodes: nodes, in: try underWay(then: [.uncordon(node(3)), .start(nil)]))
+        #expect(released.done == [node(6)] && released.turns.isEmpty && released.stopped.isEmpty)
+    }
+
+    @Test func `after a failure the groups start, and the node stays drained until the end`() throws
+    {
+        let suspended = try underWay(then: [.maintain(.suspend)])
+        #expect(
+            suspended.isWanted(GroupName("prefill-2")) && suspended.cordon(of: node(3)) == .drain)
+        let ended = try underWay(then: [.maintain(.suspend), .maintain(.end)])
+        #expect(ended.taints.isEmpty && ended.maintenance == nil)
+    }
+
+    @Test(arguments: [
+        (60, false, false), (100, false, true), (1000, true, false), (2000, true, true),
+    ])
+    func
+        `the cluster gives back what a command that is gone has taken, but waits for a node that boots`(
+            seconds: Int, isBooting: Bool, isReleased: Bool
+        ) throws
+    {
+        for done in [[6], [1, 2, 4, 5, 6]] {
+            let state = try underWay(done: done)
+            var (seen, reconciler) = (Observations(members: state.roster.nodes), Reconciler())
+            seen.leadsFor = .seconds(seconds)
+            if isBooting { seen.absences[node(3)] = Absence(for: .zero, hostAnswers: true) }
+            let next =
+                reconciler.reconcile(
+                    state, seen, at: WallTime(millisecondsSinceEpoch: 0) + .seconds(seconds)
+                ).next ?? state
+            #expect(
+                (next.cordon(of: node(3)) == nil) == isReleased
+                    && next.isWanted(GroupName("prefill-2")) == isReleased)
+            #expect((next.maintenance == nil) == (isReleased && done.count == 5))
         }
-        let orders = [written, .stop(last.stopped[0]), .cordon(node(3), .drain)]
-        #expect(try begin("a", orders) == last)
-        let other = try begin("b", orders)
-        #expect(other.done.isEmpty && other.node == last.node && other.stopped == last.stopped)
-        #expect(try begin("a", [written]) == MaintenanceRecord(id: "a-1", done: last.done))
-        let finished = MaintenanceRecord(id: "a-1", done: last.done, isFinished: true)
-        let next = try begin("a", [.record(.external(finished.text))])
-        #expect(next.done.isEmpty && next.id != finished.id && !next.isFinished)
     }
 }

@@ -1,7 +1,9 @@
-// What `install` and `config push` write to a node, and what they show.
+// What `apply` writes to a node, and what it shows.
 
 import Base
 import Testing
+import Planning
+import Profiles
 
 @testable import AgentCLI
 
@@ -13,13 +15,12 @@ import Testing
         let member = SharedConfiguration(
             text: text, named: ["secret_file": NodeFile("shared".utf8)])
         #expect(try member.files(replacing: joined)["/secret"]?.text == "glm-join-1")
-        #expect(member.differences(of: joined).isEmpty)
         var pushed = joined
         try pushed.complete(from: [joined, member])
         #expect(try pushed.files(replacing: member)["/secret"]?.text == "shared")
     }
 
-    @Test func `a node without the API key gets that of another node, and no difference shows it`()
+    @Test func `a node without the API key gets that of another node`()
         throws
     {
         let text = ConfigurationText("api_key_file: /key", origin: "")
@@ -29,14 +30,60 @@ import Testing
         try pushed.complete(from: [new, old])
         let file = try #require(try pushed.files(replacing: new)["/key"])
         #expect(file.text == "PRIVATE" && file.isSecret)
-        #expect(pushed.differences(of: new) == ["the API key is different"])
-        #expect(pushed.differences(of: old).isEmpty)
     }
 
     @Test(arguments: ["KEY: PRIVATE-1", "--api-key: two PRIVATE", "URL: http://me:PRIVATE@h"])
-    func `config show marks each place where it has hidden a secret`(line: String) {
+    func `a difference marks each place where it has hidden a secret`(line: String) {
         let shown = ConfigurationText(line, origin: "").shownLines.text
         #expect(shown.contains("<secret>") && !shown.contains("PRIVATE"), "\(shown)")
+    }
+
+    private static let file = """
+        cluster: test
+        nodes: [10.0.0.1, 10.0.0.2, 10.0.0.3, 10.0.0.4]
+        secret_file: secret
+        profile: glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms
+        fallback: [glm-5.1-w4a8-16p-in3k5-out1k5-50ms]
+        model_path: /data/old
+        """
+
+    private func allowance(_ text: ConfigurationText) throws -> Allowance {
+        try #require(SharedConfiguration(text: text).allowance, "\(text.lines.text)")
+    }
+
+    @Test(arguments: [
+        file.replacing("/data/old", with: "/mnt/nvme/new"), file + "\napi_key_file: api-key",
+    ])
+    func
+        `the file for the nodes also allows the former deployment and its fallback, and nothing more`(
+            new: String
+        ) throws
+    {
+        let old = try allowance(ConfigurationText(Self.file, origin: "")).deployments[0]
+        let text = ConfigurationText(new, origin: "")
+        var changed = old
+        changed.profile = old.profile.scaled(to: [.prefill: 2])
+        let allowed = try [old, #require(old.fallingBack(to: 0)), changed].map { deployment in
+            try [[], [old]].map {
+                try allowance(text.forNodes(allowing: $0)).objection(
+                    to: deployment, on: NodeID("a")) == nil
+            }
+        }
+        #expect(allowed == [[false, true], [false, true], [false, false]])
+    }
+
+    @Test
+    func
+        `comments, the deployment and the lines of one node are no settings that all nodes must get`()
+        throws
+    {
+        let text = ConfigurationText(Self.file, origin: "")
+        let same = ConfigurationText(
+            "# new\njoin: true\n" + Self.file.replacing("old", with: "new"), origin: "")
+        #expect(try same.nodeSettings() == text.forNodes(allowing: []).nodeSettings())
+        #expect(
+            try ConfigurationText(Self.file + "\nfirewall: apply", origin: "").nodeSettings()
+                != text.nodeSettings())
     }
 
     @Test func `a list of keys is hidden in a difference, and the lines keep their numbers`() {

@@ -1,4 +1,4 @@
-// `config show` and `config diff` hide the URLs and secrets of webhooks.
+// The preview of `apply` hides the URLs and secrets of webhooks.
 
 import Testing
 

@@ -1,0 +1,90 @@
+// `glm-agent upgrade`: gives the nodes another program, one after the other.
+
+import AgentRuntime
+import Base
+import EventLoop
+import YAML
+
+func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
+    var programs = ProgramFiles(invocation, archives: invocation.arguments.positionals)
+    let nodes = try RemoteNode.connect(invocation.nodeEntries(), with: invocation.access.ssh)
+    // A rollback would need the old package, which a node does not keep.
+    let packaged = nodes.filter { !$0[.package].isEmpty }
+    // On other nodes, the check of the new program finds the state of 1.x.
+    if let old = packaged.first(where: { $0[.version].hasPrefix("glm-agent 1.") && $0.isStarted }) {
+        throw CommandFailure(
+            "nothing was changed, because \(old.name) runs 1.x, whose state 2.x cannot read",
+            whatToDo: upgradeSteps)
+    }
+    guard packaged.isEmpty else {
+        let names = packaged.map(\.name).joined(separator: ", ")
+        invocation.console.outRaw(
+            packaged.map(programs.packageUpgrade).joined(separator: " &&\n") + "\n")
+        throw CommandFailure(
+            "nothing was changed, because a package owns the program on \(names)",
+            whatToDo: "Run the commands above. They upgrade these nodes one after the other. "
+                + "To upgrade other nodes, name only those with --nodes.")
+    }
+    let changes = try nodes.map { node in
+        guard node[.program] == ProgramFiles.program else {
+            throw CommandFailure(
+                "\(node.name) has no \(ProgramFiles.program)", whatToDo: "Use `glm-agent apply`.")
+        }
+        return try NodeChange(node, wanted: programs.files(for: node))
+    }
+    let update = FleetUpdate(
+        invocation, changes, limit: try invocation.waitLimit(or: .seconds(120)))
+    defer { update.removeStages() }
+    guard !update.changes.isEmpty else {
+        invocation.console.out("nothing to change on \(counted(nodes.count, "node"))")
+        return .success
+    }
+    try update.checkAndShow()
+    if invocation.arguments.has(.onlyShow) { return .success }
+    guard try invocation.confirms("this changes \(counted(update.changes.count, "node"))") else {
+        return .failure
+    }
+    try update.perform()
+    invocation.console.out("done: the program is on \(counted(nodes.count, "node"))")
+    return .success
+}
+
+extension [RemoteNode] {
+    func requireProgram() throws {
+        guard let node = first(where: { $0[.program].isEmpty }) else { return }
+        throw CommandFailure(
+            "\(node.name) has no glm-agent", whatToDo: "Run `glm-agent apply` first.")
+    }
+}
+
+extension OptionSpec {
+    static let hosts = OptionSpec(
+        "nodes", value: "A,B,…",
+        "[USER@]HOST[=ADDRESS] of each node (default: as in the file)")
+    static let ssh = OptionSpec(
+        "ssh", value: "COMMAND", "ssh with your options, such as 'ssh -l admin -p 2222'")
+    static let onlyShow = OptionSpec(
+        "dry-run", "check the nodes and show the steps; change nothing")
+    fileprivate static let updating: [OptionSpec] = [
+        .hosts, .ssh, .yes, .onlyShow,
+        OptionSpec("timeout", value: "DURATION", "how long to wait for each agent (default: 2m)"),
+    ]
+}
+
+extension PositionalSpec {
+    static let archives = PositionalSpec(
+        "ARCHIVE", optional: true, repeats: true, completion: .file,
+        "a .whl or .tar.gz for each architecture (default: this program)")
+}
+
+extension CommandSpec {
+    static let upgrade = CommandSpec(
+        name: "upgrade", run: upgradeNodes,
+        summary: "install another version node by node, over ssh",
+        discussion: """
+            The engines continue to run. Each agent must become as healthy as it was before the next one restarts.
+            If an agent does not come back, its node and the nodes before it get their old program again.
+            """,
+        options: [.config] + OptionSpec.updating, positionals: [.archives],
+        examples: ["glm-agent upgrade glm_agent-*.whl": "upgrade all nodes of agent.yaml"])
+}

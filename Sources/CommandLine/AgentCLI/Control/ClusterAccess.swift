@@ -1,0 +1,106 @@
+// How a command finds its cluster: by a socket or URL, or by the file that describes the cluster.
+
+import AgentRuntime
+import Base
+import EventLoop
+import Glibc
+import Host
+import YAML
+
+/// The way to the agents. It lasts as long as the command, because a relay keeps its connection.
+final class ClusterAccess {
+    private let arguments: ParsedArguments
+    private let given: ConfigurationText?
+    /// False if the agent of this node is not in the cluster yet.
+    var asksOwnAgent = true
+
+    /// `given` is the file that the command has already read.
+    init(_ arguments: ParsedArguments, file given: ConfigurationText? = nil) {
+        (self.arguments, self.given) = (arguments, given)
+    }
+
+    private func setting(_ option: OptionSpec, or variable: String) -> String? {
+        arguments[option] ?? currentEnvironment()[variable].flatMap { $0.isEmpty ? nil : $0 }
+    }
+
+    var namedSocket: String? { setting(.socket, or: socketVariable) }
+    var ssh: String { setting(.ssh, or: sshVariable) ?? "ssh" }
+
+    /// A node has its own file. Another machine may have one in the current directory.
+    var path: String {
+        let isNode =
+            Files.exists(AgentConfiguration.directory) || Files.exists(defaultControlSocket)
+        return setting(.config, or: configurationVariable)
+            ?? (!isNode && Files.exists("agent.yaml") ? "agent.yaml" : defaultConfiguration)
+    }
+
+    func file() throws -> ConfigurationText {
+        guard given != nil || Files.exists(path) else {
+            throw CommandFailure(
+                "there is no \(path)", whatToDo: "Name the file of the cluster with --config.",
+                exitCode: .usage)
+        }
+        return try given ?? ConfigurationText(file: path)
+    }
+
+    lazy var client: ControlClient = {
+        guard namedSocket == nil, given != nil || path != defaultConfiguration else {
+            return ControlClient(socket: namedSocket ?? defaultControlSocket)
+        }
+        // The relay reports a file that cannot be read.
+        let text = try? file()
+        let socket = (try? text?.path("control_socket")) ?? defaultControlSocket
+        if asksOwnAgent, (try? text?.nodes())?.contains(where: \.isThisHost) ?? false,
+            Files.exists(socket)
+        {
+            return ControlClient(socket: socket)
+        }
+        var client = ControlClient(socket: "the nodes of \(given?.origin ?? path)")
+        client.relay = ControlRelay { [arguments, given] in
+            try ClusterAccess(arguments, file: given).nodeWithAgent()
+        }
+        return client
+    }()
+
+    /// The first node that answers, so a dead one costs no time. A node that came later may still wait to be added, so a founder is preferred.
+    private func nodeWithAgent() throws -> RemoteNode {
+        let entries = try file().nodes()
+        var (nodes, failures): ([RemoteNode], [String]) = ([], [])
+        let isFounder = { (node: RemoteNode) in node.runsAgent && node[.joins] != "1" }
+        for start in stride(from: 0, to: entries.count, by: 8)
+        where !nodes.contains(where: \.runsAgent) {
+            let found = try RemoteNode.reach(
+                Array(entries.dropFirst(start).prefix(8)), with: ssh, until: isFounder)
+            (nodes, failures) = (nodes + found.nodes, failures + found.failures)
+        }
+        if let node = nodes.first(where: isFounder) ?? nodes.first(where: \.runsAgent) {
+            return node
+        }
+        failures += nodes.map { "\($0.name): no agent runs" }
+        throw CommandFailure(
+            (["no agent of the cluster answers"] + failures).joined(separator: "\n  "),
+            whatToDo: !nodes.isEmpty
+                ? "`glm-agent apply FILE` installs and starts the agents." : RemoteNode.loginAdvice,
+            exitCode: .noAgent, request: .unanswered)
+    }
+}
+
+/// A node as a file or an option names it.
+struct NodeEntry {
+    let name: String
+    /// The address in the cluster, if it is known.
+    let address: String?
+    /// What ssh is given, if the operator has said so.
+    var login: String?
+
+    /// Every host has all loopback addresses, so only the file of a node tells which of these is its own.
+    var isThisHost: Bool {
+        guard let address, HostFacts.current().owns(address) else { return false }
+        return !address.hasPrefix("127.")
+            || (try? ConfigurationText(file: defaultConfiguration).value("node")?.scalarText)
+                == name
+    }
+
+    /// The name comes first, because the user's own ssh knows its settings and its host key by that.
+    var destinations: [String] { login.map { [$0] } ?? [name, address ?? name].uniqued }
+}

@@ -1,0 +1,257 @@
+"""The life of a cluster with one file, from a machine that is no node, under a streaming client. `Tests/run apply` runs these tests."""
+
+import contextlib
+import json
+import os
+import re
+import signal
+
+from lab import Client, run, wait_for
+from lab.client import Question, chat
+from lab.systemd import NodesTest, main
+
+FILE, SECRET = "/etc/glm-agent/agent.yaml", "/etc/glm-agent/secret"
+URL = "http://198.18.0.100:6688"
+TRACES = "find /usr/local /etc /var/lib /var/log /run -xdev -name '*glm-agent*'"
+
+
+class Cluster(NodesTest):
+    on_loopback = False
+
+    def init(self, *options):
+        self.glm("init", "node-1", "node-2", "node-3", "node-4", "--engine", "rehearsal", "--model", "/data/m", *options)
+        self.append("overrides: {environment: {GLM_REHEARSAL_TOKEN_SECONDS: 0.05}}")
+
+    def append(self, line):
+        self.write("agent.yaml", self.read("agent.yaml") + line + "\n")
+
+    def edit(self, old, new):
+        self.assertIn(old, self.read("agent.yaml"))
+        self.write("agent.yaml", self.read("agent.yaml").replace(old, new))
+
+    def read(self, name):
+        return (self.directory / name).read_text()
+
+    def apply(self, *options, **expected):
+        return self.glm("apply", "agent.yaml", "-y", *options, **expected)
+
+    def status(self, code=0):
+        return json.loads(self.glm("status", "--json", code=code))
+
+    def headers(self):
+        return {"Authorization": "Bearer " + self.read("api-key").strip()}
+
+    @contextlib.contextmanager
+    def no_request_fails(self):
+        with Client(URL, [Question(tokens=60)], headers=self.headers()) as client:
+            yield
+        self.assertEqual(client.errors(), [])
+        self.assertGreater(len(client.chats), 10)
+
+
+class FirstDay(Cluster):
+    def test_from_the_scripts_to_a_url_with_a_key_and_back(self):
+        first = self.nodes[0]
+        self.init("--endpoint", "198.18.0.100")
+        self.check_refusals()
+
+        first.sh("systemd-run --quiet --unit scripts bash -c 'exec -a \"python3 -m sglang.launch_server\" sleep 600'")
+        trace = ["strace", "--seccomp-bpf", "-fvs", "99999", "-e", "execve", "-o", "trace"]
+        with self.start("apply", "agent.yaml", "-y", under=trace) as command:
+            output = ""
+            while "SGLang already runs on node-1." not in output:
+                self.assertTrue(line := command.stdout.readline(), output)
+                output += line
+            self.assertIsNone(command.poll())
+            first.sh("systemctl stop scripts")
+            output += command.stdout.read()
+        self.assertEqual(command.returncode, 0, output)
+        answer = run("bash", "-ec", output.splitlines()[-1], cwd=self.directory).stdout
+        self.assertTrue(json.loads(answer)["choices"][0]["message"]["content"])
+        for secret in first.sh(f"cat {SECRET}"), self.read("api-key").strip():
+            self.assertNotIn(secret, output + self.read("trace"))
+        self.assertEqual(len(set(self.everywhere(f"cat {FILE} {SECRET}; stat -c %a {SECRET}; systemctl is-enabled glm-agent"))), 1)
+
+        self.check_that_nothing_changes()
+        self.glm("why", says=["No problem"])
+        self.glm("logs", "decode-0", says=["ready to roll"])
+        self.glm("why", "decod-0", code=2, says=["decode-0"])
+        self.check_new_key()
+
+        # A node has no key for ssh, and needs none for a change of the deployment.
+        first.sh(f"sed s,/data/m$,/data/next, {FILE} | glm-agent apply --yes -")
+        self.glm("deployment", says=["/data/next"])
+        self.apply("--dry-run", "--exit-code", code=3)
+        # The stopped agents do not tell which deployment runs, and the new file would forbid it.
+        self.everywhere("systemctl stop glm-agent")
+        self.edit("/data/m", "/mnt/other")
+        self.apply()
+        self.assertIn("/data/next", first.sh(f"grep ^also_allow {FILE}"))
+        self.assertIn("Usage:", first.sh("glm-agent"))
+        first.sh("systemctl stop glm-agent; timeout 3 /usr/local/bin/glm-agent 2>&1 | grep 'node-1 of cluster glm starts'; systemctl start glm-agent")
+
+        self.glm("uninstall", "-y", nodes="node-2", code=1, says=["node-2 is a member of a cluster"])
+        part = self.write("part.yaml", re.sub(".*node-4.*\n", "", self.read("agent.yaml")))
+        self.glm("uninstall", "-y", "--config", part, code=1, says=["the cluster also has node-4"])
+        self.everywhere("mkdir /data/m; echo weights >/data/m/file")
+        self.glm("uninstall", "-y")
+        self.assertEqual(self.everywhere(f"{TRACES}; ! pgrep glm-agent; cat /data/m/file"), ["weights"] * 4)
+        self.assertNotIn("198.18.0.100", " ".join(self.everywhere("ip address")))
+
+    def check_refusals(self):
+        good = self.read("agent.yaml")
+        for old, new, code, says in [
+                ("host_tuning", "host_tunning", 2, "host_tuning"),
+                ("0.100:", "0.254:", 1, "has the endpoint 198.18.0.254"),
+                ("api_key_file: api-key", "api_key_file: other", 2, "neither this machine nor a node has the key"),
+                ("{name: node-", "{ssh: nobody@nowhere, name: node-", 1, "only 0 of 4 nodes answer")]:
+            self.assertIn(old, good)
+            self.glm("apply", self.write("bad.yaml", good.replace(old, new)), "-y", code=code, says=[says])
+        self.glm("apply", "agent.yaml", code=1, says=["nothing was done", "--yes"])
+        self.apply("--dry-run", "--exit-code", code=3, says=[f"create {SECRET}", "start the agent"])
+        self.glm("status", code=4, says=["`glm-agent apply FILE` installs"])
+        self.assertEqual(self.everywhere("find /usr/local /etc -name 'glm-agent*'"), [""] * 4)
+
+    @contextlib.contextmanager
+    def without_key(self):
+        """As a CI job."""
+        (self.directory / "api-key").rename(self.directory / "hidden")
+        yield
+        (self.directory / "hidden").rename(self.directory / "api-key")
+
+    def check_that_nothing_changes(self):
+        agents = self.agents()
+        with self.without_key():
+            self.apply(says=["nothing to change"])
+            self.apply("--dry-run", "--exit-code")
+        self.assertEqual(self.agents(), agents)
+
+    def check_new_key(self):
+        """The first run is interrupted after the first node."""
+        old, engines = self.headers(), self.status()["groups"]
+        self.write("api-key", "a-new-key-for-clients\n")
+        with self.start("apply", "agent.yaml", "-y") as command:
+            while "node-1: done" not in (line := command.stdout.readline()):
+                self.assertTrue(line)
+            os.killpg(command.pid, signal.SIGKILL)
+        wait_for("a note", lambda: "the API key is" in self.nodes[0].sh("glm-agent status", check=False))
+        with self.without_key():
+            self.apply(code=1, says=["different API keys: one on node-1; another on node-2, node-3, node-4"])
+        self.apply(says=["the routers restart with the new key"])
+        status = self.status()
+        for url in URL, *(router["url"] for router in status["routers"]):
+            self.assertIsNone(chat(url, headers=self.headers()).error)
+            self.assertIn("status 401", chat(url, headers=old).error)
+        self.assertEqual([group["generation"] for group in status["groups"]], [group["generation"] for group in engines])
+        self.apply(says=["nothing to change"])
+
+
+class Nodes(Cluster):
+    count = 8
+
+    def entry(self, number):
+        return f"  - {{name: node-{number}, address: 198.18.0.{number}}}\n"
+
+    def test_nodes_come_go_die_and_are_reinstalled_while_the_cluster_serves(self):
+        self.init("--endpoint", "198.18.0.100")
+        self.apply()
+        with self.no_request_fails():
+            self.edit("secret_file", "".join(map(self.entry, range(5, 9))) + "secret_file")
+            self.apply(says=["node-8 joins the cluster", "without an answer    no time"])
+            self.assertEqual(sum(member["is_spare"] for member in self.status()["members"]), 4)
+
+            # No node allows this directory yet, and afterwards the old one must still be allowed.
+            self.edit("/data/m", "/mnt/nvme/new")
+            self.apply(says=["also_allow"])
+            self.glm("apply", "--undo", "-y")
+            self.glm("deployment", says=["/data/m"])
+            agents = self.agents()
+            self.apply()
+            self.assertEqual(self.agents(), agents)
+
+            status = self.status()
+            routers = [router["node"] for router in status["routers"]]
+            spares = [member["node"] for member in status["members"] if member["is_spare"] and member["node"] not in routers]
+            dead, reinstalled = (self.nodes[int(name[-1]) - 1] for name in spares[:2])
+            self.check_dead_and_reinstalled(dead, reinstalled)
+
+            leaving = int(status["groups"][-1]["ranks"][-1]["node"][-1])
+            self.edit(self.entry(leaving), "")
+            self.apply(says=[f"node-{leaving} leaves the cluster", f"node-{leaving}: removed"])
+            self.assertEqual(self.nodes[leaving - 1].sh(TRACES), "")
+            self.apply(says=["nothing to change"])
+        self.assertEqual([note for note in self.status()["notes"] if "its file" in note["text"]], [])
+        self.glm("members", "revoke", dead.name)
+        self.apply(code=2, says=[f"{dead.name} is revoked"])
+
+    def check_dead_and_reinstalled(self, dead, reinstalled):
+        number = self.nodes.index(dead) + 1
+        self.network.link(number, "down")
+        reinstalled.sh("systemctl disable --now glm-agent; rm -r /etc/glm-agent /var/lib/glm-agent /usr/local/bin/glm-agent "
+                       "/etc/systemd/system/glm-agent.service; systemctl daemon-reload")
+        wait_for("the losses", lambda: sum(member["state"] in ("dead", "left") for member in self.members()) == 2)
+        self.append("warm_weights: false")
+        self.apply(code=3, says=[f"left out: {dead.name}", f"{reinstalled.name} joins the cluster again"])
+        self.network.link(number, "up")
+        wait_for("the return", lambda: all(member["state"] == "alive" for member in self.members()))
+        wait_for("the difference", lambda: any(member["file_differences"] for member in self.members()))
+        self.assertEqual(re.findall(r"(\S+): the agent restarts", self.apply()), [dead.name])
+
+    def members(self):
+        return json.loads(self.glm("members", "--json"))["members"]
+
+
+class Patches(Cluster):
+    def test_the_fallback_serves_and_the_cluster_returns_by_itself_when_the_command_is_gone(self):
+        self.init()
+        self.apply()
+        self.glm("maintain", "--dry-run", "--", "true", says=["the fallback", "the time of 2 loads", "adds 40 min for 4 turns"])
+        # The last turn ends the process of `maintain`, as a reboot of its own node would.
+        with self.start("maintain", "-y", "--", "touch /tmp/patched; sleep 2") as command:
+            wait_for("the last turn", lambda: all(node.path("/tmp/patched").exists() for node in self.nodes) or command.poll() is not None, 300)
+            os.killpg(command.pid, signal.SIGKILL)
+            print(command.stdout.read())
+        status = self.status(code=3)
+        self.assertEqual((status["serving"], len(status["maintenance"]["done"])), (True, 3))
+        self.glm("deployment", says=["1p1d", "its fallback"])
+        wait_for("the end of the maintenance", lambda: self.nodes[0].status()["maintenance"] is None, 200)
+        self.glm("wait", "ready")
+        status = self.status()
+        self.assertEqual(("1p1d" in status["profile"], [member["cordon"] for member in status["members"]]), (True, [None] * 4))
+
+        self.write("agent.yaml", re.sub("fallback:.*\n", "", self.read("agent.yaml")))
+        self.apply()
+        self.glm("maintain", "--", "true", code=1, says=["all nodes get the command at once", "With the command, it is about 10 min"])
+        fails = "test $GLM_AGENT_NODE != node-3 -o -e /tmp/mended && systemctl restart glm-agent"
+        self.glm("maintain", "-y", "--", fails, code=1, says=["node-3: the command has failed", "--cancel"])
+        self.glm("why", code=3, says=["A maintenance is unfinished", "3 of 4 nodes are done; drained: node-3"])
+        self.glm("maintain", "--cancel", "--dry-run", says=["drained: node-3"])
+        self.nodes[2].sh("touch /tmp/mended")
+        self.glm("maintain", "-y", "--", fails, says=["the command has run on 4 nodes"])
+        self.assertIsNone(self.status()["maintenance"])
+
+
+class DeadNode(Cluster):
+    def test_a_dead_node_keeps_the_fallback_but_not_the_old_key(self):
+        self.init("--endpoint", "198.18.0.100")
+        self.apply()
+        self.network.link(1, "down")
+        wait_for("the fallback", lambda: (status := self.nodes[1].status())["service"]["cause"] == "fallback" and status["ready"])
+        self.write("api-key", "a-new-key-for-clients\n")
+        self.assertNotIn("mixed-0 loads", self.apply(code=3, says=["left out: node-1", "goes on, because too few nodes answer"]))
+        self.assertIsNone(chat(URL, headers=self.headers()).error)
+        self.network.link(1, "up")
+        wait_for("node-1", lambda: all(member["state"] == "alive" for member in self.nodes[1].status()["members"]))
+        self.apply(says=["node-1: the agent restarts", "-> glm-5.1-w4a8-1p1d"])
+        self.assertIsNone(chat(URL, headers=self.headers()).error)
+
+        self.network.link(4, "down")
+        self.glm("uninstall", "-y", "--timeout", "20s", code=3, says=["Run this command again"])
+        self.network.link(4, "up")
+        self.apply(code=1, says=["have lost their files", "`glm-agent uninstall` first"])
+        self.glm("uninstall", "-y")
+        self.assertEqual(self.everywhere(TRACES), [""] * 4)
+
+
+if __name__ == "__main__":
+    main()
