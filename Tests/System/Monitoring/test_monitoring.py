@@ -186,6 +186,8 @@ class Prometheus(ClusterTest):
         with self.raises("GlmSpareUseless", member="node-5"):
             self.cluster[5].end()
             self.cluster[5].start(host_root=str(self.directory / "root"), model_path="/another/model")
+        self.cluster[5].end()
+        self.cluster[5].start(host_root=str(self.directory / "root"))
         with self.raises("GlmWebhookFailing", webhook="notify[0]"):
             self.glm("drill", "kill-shard", "decode-0/1", "--yes")
         self.wait_until_ready()
@@ -200,7 +202,8 @@ class Prometheus(ClusterTest):
         with self.raises("GlmGroupNeedsOperator", group="decode-0"):
             # Only a launch that has never served is given up.
             changed = self.cluster.settings["overrides"] | {"roles": {"decode": {"environment": {"GLM_REHEARSAL_MARK": 1}}}}
-            self.glm("apply", self.cluster[1].configure(self.directory / "new.yaml", overrides=changed), "--yes", "--at-once", "--no-wait")
+            timing = self.cluster.settings["timing"] | {"stable_view": "15s"}  # A third of it passes before a successor ends.
+            self.glm("apply", self.cluster[1].configure(self.directory / "new.yaml", overrides=changed, timing=timing), "--yes", "--at-once", "--no-wait")
 
         with self.raises("GlmNodeLost", member="node-1"):
             # A new Prometheus must find the nodes without the first address of its configuration.

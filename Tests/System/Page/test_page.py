@@ -1,5 +1,6 @@
 """The page of a real cluster in headless Chromium. The screenshots are in .build/page; look at them after a change."""
 
+import json
 import re
 import shutil
 import unittest
@@ -103,7 +104,7 @@ class Page(unittest.TestCase):
     def test_a_busy_cluster_is_shown_by_a_follower(self):
         self.open(next(node for node in self.urls if node != self.status["leader"]))
         expect(self.find("#verdict")).to_have_text("✓ Serving")
-        expect(self.find("#service")).to_contain_text(re.compile("1 of 1 prefill group.*Outages: .*failed requests since the routers started: "))
+        expect(self.find("#service")).to_contain_text(re.compile("1 of 1 prefill group.*Outages: .*failed or aborted requests: "))
         expect(self.find("#group-router")).to_contain_text(self.status["routers"][0]["url"])
         expect(self.find("#group-decode-0 .node b")).to_have_text(["node-3", "node-4"])
         expect(self.find("#spares .die")).to_have_count(16)
@@ -133,20 +134,24 @@ class Page(unittest.TestCase):
             return group["state"] == "failed"
 
         self.open(self.status["leader"])
-        # Without a spare, two failed starts make the group wait for an operator. Then its sentences do not change.
+        # Two failed starts of a launch that has never served make the group wait for an operator. Then its sentences do not change.
         failed = set()
         self.cluster.glm("cordon", "node-5")
         self.addCleanup(self.cluster.glm, "uncordon", "node-5", "--yes")
-        self.addCleanup(self.cluster.glm, "restart", "decode-0", "--yes")
+        self.addCleanup(self.cluster.glm, "apply", "--undo", "--yes")
+        deployment = json.loads(self.cluster.glm("deployment", "--json").stdout)
+        deployment.setdefault("overrides", {})["roles"] = {"decode": {"environment": {"GLM_REHEARSAL_LOAD_SECONDS": 8}}}
+        self.cluster.glm("apply", "-", "--yes", "--at-once", "--no-wait", stdin=None, input=json.dumps(deployment))
+        wait_for("the new launch", lambda: self.cluster.status()["groups"][1]["state"] == "starting")
         wait_for("the failed starts", has_given_up, seconds=60)
         expect(self.find("#problem-decode-0")).to_contain_text(re.compile("has failed.*out of memory on the NPU"))
         why = self.why("decode-0")
-        sentences = why[why.index("What failed first"):why.index(" Add -v")].splitlines()
+        sentences = why[why.index("The agent saw"):why.index(" Add -v")].splitlines()
         expect(self.find("#problem-decode-0 .sentence")).to_have_text(sentences)
         expect(self.find("#group-decode-0 .sentence")).to_have_text([sentences[0]] * 2)
         expect(self.find("#node-node-3-decode-0 .die.error")).to_have_text("✕")
         expect(self.find("#verdict")).to_have_text("✕ Not serving")
-        expect(self.find("#service")).to_contain_text(re.compile("no decode group answers.*a failure; service waits for an operator"))
+        expect(self.find("#service")).to_contain_text(re.compile("no decode group answers.*; service waits for an operator"))
         self.assertEqual(self.probes("node-1"), [200, 503])
         expect(self.find("#events .warning", has_text="▲ failed")).to_have_count(1)
         self.look("failure")
