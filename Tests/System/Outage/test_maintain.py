@@ -86,14 +86,14 @@ class Maintenance(unittest.TestCase):
         for node in nodes:
             (self.directory / f"node-{node}.{what}").touch()
 
-    def measure(self, host, procedure):
-        """The loads and the errors of the chats."""
+    def measure(self, host, procedure, again=()):
+        """The errors of the chats. Each group loads once, except those that load `again`."""
         before, short, long = self.service.loads(), *(self.service.engine.question(6, tokens) for tokens in (20, 300))
         with Client(f"http://{host}:{PORT}", [short, long] + [short] * 18) as client:
             procedure()
         loads, chats, errors = sorted(line.split()[0] for line in self.service.loads() - before), client.chats, client.errors()
         print(f"{len(loads)} loads; {len(errors)} of {len(chats)} requests failed", *errors, sep="\n", flush=True)
-        self.assertEqual(loads, ["decode-0", "prefill-0", "prefill-1", "prefill-2"])
+        self.assertEqual(loads, sorted(["decode-0", "prefill-0", "prefill-1", "prefill-2", *again]))
         self.assertGreater(len(chats), 40)
         status = self.service.status()
         self.assertEqual((status["ready"], [member["cordon"] for member in status["members"]]), (True, [None] * 6))
@@ -123,7 +123,8 @@ class Maintenance(unittest.TestCase):
             (self.directory / "node-2.waits").unlink()
             self.assertIn("the command has run on 6 nodes", self.maintain())
 
-        self.assertEqual(self.measure("127.0.0.1", procedure), [])
+        # After the failure, the stopped group starts on a node that is not finished.
+        self.assertEqual(self.measure("127.0.0.1", procedure, again=["prefill-0"]), [])
         self.assertEqual(sorted(self.read("patched").split()), [f"node-{n}" for n in (1, 2, 3, 4, 5, 5, 6)])
 
     def test_the_floating_address_moves_once_and_cuts_only_the_requests_in_flight(self):

@@ -97,6 +97,7 @@ class OpenAPI(unittest.TestCase):
         self.check("/v1/start", {})
         self.check("/v1/members", {"order": "demote", "node": "node-5"})
         self.check("/v1/record", {"text": "a new driver for node-5"})
+        self.check("/v1/maintain", {"maintenance": {"renew": {}}})
         # A rehearsal has no webhook.
         self.check("/v1/notify", {}, expected=404)
         self.assertEqual(self.checked, OPERATIONS)

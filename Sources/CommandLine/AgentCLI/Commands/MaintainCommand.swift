@@ -102,10 +102,19 @@ extension MaintenanceRun {
                 name: member.node, address: member.address,
                 login: listed.first { $0.name == member.node }?.login)
         }
-        let (hosts, drained) = (
-            try RemoteNode.connect(entries, with: invocation.access.ssh),
-            record.turns.map(\.node.name)
-        )
+        let (ssh, drained) = (invocation.access.ssh, record.turns.map(\.node.name))
+        let ending = try invocation.follow(within: invocation.waitLimit()) {
+            let silent = try entries.filter {
+                try drained.contains($0.name) && RemoteNode.reach([$0], with: ssh).nodes.isEmpty
+            }
+            return GoalState(
+                pending: silent.map {
+                    Pending(
+                        subject: $0.name, state: "does not answer over ssh; it may be rebooting")
+                })
+        }
+        if case .late(let text) = ending { throw CommandFailure(text, exitCode: ending.exitCode) }
+        let hosts = try RemoteNode.connect(entries, with: ssh)
         // The cluster does not know the result of a command whose run has disappeared.
         for host in hosts where !drained.contains(host.name) && state.maintenance?.id == record.id {
             let found = try RemoteCommand(host: host, maintenance: record, line: command).state()
