@@ -151,7 +151,7 @@ class Page(unittest.TestCase):
         expect(self.find("#group-decode-0 .sentence")).to_have_text([sentences[0]] * 2)
         expect(self.find("#node-node-3-decode-0 .die.error")).to_have_text("✕")
         expect(self.find("#verdict")).to_have_text("✕ Not serving")
-        expect(self.find("#service")).to_contain_text(re.compile("no decode group answers.*; service waits for an operator"))
+        expect(self.find("#service")).to_contain_text(re.compile("no decode group answers.*a failure; service waits for an operator"))
         self.assertEqual(self.probes("node-1"), [200, 503])
         expect(self.find("#events .warning", has_text="▲ failed")).to_have_count(1)
         self.look("failure")
