@@ -103,6 +103,14 @@ extension ReplicatedState {
         return revisions.filter { numbers.contains($0.number) }.map(\.deployment).uniqued
     }
 
+    /// What an order may ask for on a node with this allowance.
+    public func orders(within allowance: Allowance) -> Allowance {
+        let current = [
+            deployment, wantedRevision?.deployment, deployment(ofRevision: provenRevision),
+        ]
+        return allowance.forOrders(current: current.compactMap { $0 }, rollbacks: liveDeployments)
+    }
+
     /// The strategy of the revision in force.
     var strategy: Strategy { revisions.last?.strategy ?? Strategy() }
 

@@ -24,12 +24,27 @@ public struct Allowance: Sendable {
     private let lists: [AllowList: [String]]
 
     /// Deployments of earlier files. Only exactly these and their fallbacks may still start.
-    private let former: [Deployment]
+    private var former: [Deployment]
 
     public init(own: Deployment, lists: [AllowList: [String]] = [:], former: [Deployment] = []) {
         self.own = own
         self.lists = lists
-        self.former = former + former.flatMap { $0.fallbacks.indices.compactMap($0.fallingBack) }
+        self.former = Self.withFallbacks(former)
+    }
+
+    private static func withFallbacks(_ deployments: [Deployment]) -> [Deployment] {
+        deployments + deployments.flatMap { $0.fallbacks.indices.compactMap($0.fallingBack) }
+    }
+
+    /// What a new order may ask for. A deployment of an earlier file counts only while it is `current`, or while it is among
+    /// `rollbacks` and keeps the keys of this file. So no order opens a service that has got its key later.
+    public func forOrders(current: [Deployment], rollbacks: [Deployment]) -> Allowance {
+        let protected = rollbacks.filter {
+            lostProtection(in: $0.profiles, modelPath: $0.modelPath) == nil
+        }
+        var result = self
+        result.former = former.filter(Self.withFallbacks(current + protected).contains)
+        return result
     }
 
     /// The deployments that the file spells out.

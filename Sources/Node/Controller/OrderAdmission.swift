@@ -60,7 +60,9 @@ struct OrderAdmission: ClusterReader {
     }
 
     func notAllowed(_ deployment: Deployment) -> Refusal? {
-        configuration.allowance.objection(to: deployment, on: local).map { .notAllowed($0) }
+        state.orders(within: configuration.allowance).objection(to: deployment, on: local).map {
+            .notAllowed($0)
+        }
     }
 
     /// Refuses a deployment with too many decode ranks or an invalid plan, or in which a group does not fit that is new or fits now.

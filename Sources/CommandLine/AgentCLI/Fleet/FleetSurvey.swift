@@ -112,7 +112,8 @@ struct FleetSurvey {
             return false
         }
         return try has.text.nodeSettings() == wanted.text.nodeSettings()
-            && (former + [file.deployment]).allSatisfy(allowance.allows)
+            && former.allSatisfy(allowance.allows)
+            && (cluster?.state.orders(within: allowance) ?? allowance).allows(file.deployment)
     }
 
     private mutating func plan() throws {

@@ -147,6 +147,22 @@ import YAML
         #expect(objection?.text.contains("`\(entry)`") == true)
     }
 
+    @Test func `an order can choose a former deployment only while it runs or is a safe rollback`()
+        throws
+    {
+        let (open, own) = (try read(""), try read("api_key_file: /k"))
+        var old = own
+        old.modelPath = "/elsewhere/weights"
+        let allowance = Allowance(own: own, former: [open, old])
+        func allowed(current: Deployment, rollbacks: [Deployment]) -> [Bool] {
+            let orders = allowance.forOrders(current: [current], rollbacks: rollbacks)
+            return [open, old].map { orders.objection(to: $0, on: NodeID("a")) == nil }
+        }
+        #expect(allowed(current: open, rollbacks: []) == [true, false])
+        #expect(allowed(current: own, rollbacks: [open, old]) == [false, true])
+        #expect(allowed(current: own, rollbacks: []) == [false, false])
+    }
+
     @Test func `an endpoint that the routers do not listen for cannot be decoded`() throws {
         var deployment = try read("")
         deployment.endpoint = .balancer(port: 6688)
