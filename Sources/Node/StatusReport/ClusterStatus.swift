@@ -25,6 +25,10 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var ageSeconds: Double?
     public var epoch: UInt64
     public var profile: String?
+    /// The number of the deployment in force. 0 before the first.
+    public var revision: UInt64 = 0
+    /// The directory of its weights.
+    public var modelPath: String?
     /// The URL of the floating address, which clients use. Nil if no address floats.
     public var endpoint: String?
     /// The state that the operator wants.

@@ -46,9 +46,10 @@ struct StatusView {
             ("profile", profile),
             ("as of", age),
         ]
+        let weights = status.modelPath.map { [("weights", $0.printable)] } ?? []
         let endpoint = status.endpoint.map { [("endpoint", $0.printable)] } ?? []
         let maintenance = status.maintenance.map { [("maintain", $0.text)] } ?? []
-        return (rows + endpoint + maintenance).map { "\($0.0.padded(to: 8))  \($0.1)" }
+        return (rows + weights + endpoint + maintenance).map { "\($0.0.padded(to: 8))  \($0.1)" }
     }
 
     /// Whether the cluster is ready. If not, the most important reason follows. The complete list of reasons is below.
@@ -68,7 +69,7 @@ struct StatusView {
 
     private var profile: String {
         guard let name = status.profile else { return "none agreed yet" }
-        return "\(name), wanted \(status.wanted), epoch \(status.epoch)"
+        return "\(name), revision \(status.revision), wanted \(status.wanted)"
     }
 
     private var age: String {

@@ -64,7 +64,8 @@ enum StatusSamples {
     private static let idle = ClusterStatus(
         node: "node-2", cluster: "glm", version: "0.1.0", term: 3, leader: "node-1",
         quorum: .init(have: 4, need: 3, voters: 4, ok: true), ageSeconds: 0.2, epoch: 1,
-        profile: "glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms", wanted: .running,
+        profile: "glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms", revision: 1,
+        modelPath: "/data/glm-5.1-w4a8", wanted: .running,
         members: members([.alive, .alive, .alive, .alive]),
         groups: [prefill(state: .ready), decode],
         routers: [router(state: .ready)], ready: true, reasons: [])
