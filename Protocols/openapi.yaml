@@ -228,7 +228,7 @@ paths:
           schema: {$ref: "#/components/schemas/Switch"}
           description: >-
             Continue with new lines over every stop and start of the group. Wait for a missing log and for an unreachable
-            node.
+            node. The stream ends when the deployment no longer has the group.
       responses:
         "200":
           description: The lines.

@@ -37,6 +37,8 @@ final class LogStream {
     /// The text of each rank in this round, and the number of missing answers.
     private var texts: [String] = []
     private var unanswered = 0
+    /// The group, if it was gone before this round. Its last lines have been read when a round brings nothing.
+    private var removedGroup: GroupName?
     private var timer: LoopTimer?
 
     init(_ loop: Loop, _ source: any ControlSource, _ stream: HTTPStream, _ ranks: [FollowedRank]) {
@@ -61,7 +63,8 @@ final class LogStream {
             ranks[index].shard = ranks[index].shard ?? newest[index]
             return ranks[index].shard != nil && !ranks[index].hasEnded
         }
-        guard !open.isEmpty else { return wait() }
+        removedGroup = ranks.first.flatMap { source.state.removedGroup(of: $0.name) }
+        guard !open.isEmpty else { return tell() }
         unanswered = open.count
         for index in open {
             let current = ranks[index].shard ?? ""
@@ -98,7 +101,12 @@ final class LogStream {
     private func tell() {
         let text = ranks.merge(texts)
         if !text.isEmpty { stream.write(text) }
-        guard ranks.allSatisfy(\.hasEnded) else { return wait() }
+        if let removedGroup, texts.allSatisfy(\.isEmpty) {
+            stream.write(
+                "glm-agent: the log ends here: the deployment no longer has \(removedGroup)\n")
+        } else if !ranks.allSatisfy(\.hasEnded) {
+            return wait()
+        }
         stream.finish()
     }
 }

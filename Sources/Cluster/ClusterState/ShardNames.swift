@@ -2,6 +2,7 @@
 
 public import Base
 public import Planning
+import Profiles
 
 extension ReplicatedState {
     /// The newest shard of the rank with that short name. Nil if the rank was never launched, or if this is not the
@@ -24,6 +25,13 @@ extension ReplicatedState {
     /// Whether the plan has a rank with that short name.
     public func plansShard(_ name: String) -> Bool {
         plan?.groups.contains { $0.rank(of: name) != nil } ?? false
+    }
+
+    /// The group of a rank or a shard with that name, if the plan no longer has the group and its processes are gone.
+    public func removedGroup(of name: String) -> GroupName? {
+        let group = GroupName(String(name.prefix { $0 != "/" && $0 != "." }))
+        let runs = instances.contains { $0.name == group && ($0.isRunning || $0.isRetired) }
+        return group.role != nil && plan?.contains(group) == false && !runs ? group : nil
     }
 
     /// The short names of all ranks of the plan.

@@ -21,6 +21,7 @@ extension CommandSpec {
             begins with its rank and node. A line without a time stays after the line before it. With --json,
             each line is an object with the fields `shard` and `line`. For a group, it also has `node`.
             The last lines of a rank have at most 1 MiB. Its node has the whole log in the state directory.
+            A followed log ends when the deployment no longer has its group.
             """,
         options: [.socket, .config, .json, .follow, .lines, .since],
         positionals: [

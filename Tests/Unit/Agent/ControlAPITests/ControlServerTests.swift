@@ -272,6 +272,26 @@ import WireProtocol
             ])
     }
 
+    @Test(arguments: [
+        (
+            "decode-0/1",
+            "last\nglm-agent: the log ends here: the deployment no longer has decode-0\n"
+        ),
+        ("agent/a", "last\nlater\n"),
+    ])
+    func `a stream ends with its group, also if the node is gone, but an agent has no group`(
+        name: String, text: String
+    ) throws {
+        let bench = try ControlBench()
+        bench.agent.launch(generation: 1)
+        var answers = [
+            PeerAnswer.log(text: "", next: 0), .log(text: "last\n", next: 5), .refused(.stopping),
+            .log(text: "later\n", next: 11), .confirmed(.zero),
+        ]
+        bench.agent.reply = { _ in answers.removeFirst() }
+        #expect(try bench.send(.get, "/v1/logs?shard=\(name)&follow=1").bodyText == text)
+    }
+
     @Test func `a stream waits for a log that does not exist yet, and for the next generation`()
         throws
     {
