@@ -1,5 +1,6 @@
 // The reasons for which a generation may end. Each reason that a leader gives is compared with what has really happened.
 
+import Doctor
 import Base
 import ClusterState
 import Consensus
@@ -22,7 +23,9 @@ extension Invariants {
         switch reason {
         case .nodeLost, .failedAfterLoss: checkIsSilent(instance, hosts: hosts, at: now)
         case .drained
-        where instance.nodes.contains(where: { hosts[indexOfNode[$0] ?? 0].defect != nil }): return
+        where instance.nodes.contains(where: {
+            hosts[indexOfNode[$0] ?? 0].defect != nil && state.impairment(of: $0)?.level == .fault
+        }): return
         default: break
         }
         guard !isJustified(instance, reason, state, at: now) else { return }

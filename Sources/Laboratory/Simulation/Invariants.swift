@@ -277,7 +277,7 @@ struct Invariants {
             isApplyOrdered = true
             let closed = maintenance.everClosed.compactMap { indexOfNode[$0] }
             let usable = members(of: state).count {
-                !closed.contains($0) && hosts[$0].defect == nil
+                !closed.contains($0)
                     && !disturbances.lasted(.zero, of: $0, within: Self.lateAgreement, at: now)
             }
             if usable >= wanted.profile.leastNodeCount, !hasFailedRepeatedly {

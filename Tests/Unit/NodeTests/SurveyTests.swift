@@ -149,6 +149,7 @@ extension Cluster {
         var cluster = try serving(nodes: 5, hasFallback: true)
         try cluster.survey(4, otherHCCL)
         #expect(try cluster.cost(.decode) == "fallback 1")
+        cluster.simulation.invariants.maintenance.everClosed = [NodeID("node-5")]
         cluster.simulation.crashHost(3)
         cluster.wait(.seconds(40)) { (try? $0.group("mixed-0", by: 0).state) == .ready }
     }
