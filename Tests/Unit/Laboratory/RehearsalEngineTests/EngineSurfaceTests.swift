@@ -125,11 +125,11 @@ import Testing
         var answer: HTTPResponse?
         let body: JSONValue = ["text": "a", "rid": "r1", "sampling_params": ["max_new_tokens": 90]]
         client.send(.json(.post, "http://\(host):6688/generate", body)) { answer = try? $0.get() }
-        deployment.wait("a running request") {
-            deployment.get(host, 6688, "/server_info").bodyText.contains("\"running\":1")
+        // An abort has no effect before the first pass of the request.
+        deployment.wait("the answer") {
+            _ = deployment.post(host, 6688, "/abort_request", ["rid": "r1"])
+            return answer != nil
         }
-        _ = deployment.post(host, 6688, "/abort_request", ["rid": "r1"])
-        deployment.wait("the answer") { answer != nil }
         #expect(answer?.status.code == 500)
         client.close()
     }
