@@ -93,7 +93,7 @@ model_path: /data/glm-5.1-w4a8
 #   settings: [LD_PRELOAD=/usr/lib64/libjemalloc.so.2, --log-requests, vm.max_map_count]
 
 # Whole deployments that may start too. `apply` writes this line on the nodes if the new file would forbid the
-# deployment that runs, or the one for a rollback.
+# deployment that runs, or the one for a rollback. An order can choose an entry only while it is one of these two.
 # also_allow: []
 
 # The environment of an engine, in addition to that of the profile. With source, it is what the set_env.sh
@@ -164,7 +164,7 @@ model_path: /data/glm-5.1-w4a8
 #   load_stall: 10m          # how long a load may make no progress: no log step, no reading, no compiler
 #   drain_timeout: 15m       # how long a group that an order replaces or stops may take to finish its requests
 #   stop_grace: 20s          # the time between SIGTERM and SIGKILL after a failure, and with --at-once
-#   obstacle_limit: 5m       # how long an error may delay a start before status asks for an operator
+#   obstacle_limit: 5m       # how long an error may delay a start before the group tries other nodes
 #   stable_view: 15s         # how long a node must be gone before its group restarts
 #   return_hold: 60s         # how long a lost node must be back before missing groups start on it; longer if it is lost again;
 #                            # also how long a group must serve after a failure before a change goes on

@@ -18,8 +18,8 @@ public struct Timing: Hashable, Sendable {
     public var stableView: Duration = .seconds(15)
     /// How long test requests or probes may fail without interruption.
     public var unresponsiveAfter: Duration = .seconds(60)
-    /// How long dies and ports may prevent a launch before an operator is called. A driver needs some seconds to free
-    /// memory.
+    /// How long dies and ports may prevent a launch before the group tries other nodes. A driver needs some seconds to
+    /// free memory.
     public var obstacleLimit: Duration = .seconds(300)
     /// The delay before a launch after one failure, and the longest such delay.
     public var backoffInitial: Duration = .seconds(5)

@@ -78,7 +78,7 @@ extension StatusNote {
         case .undone(let change): "\(change.text); more: glm-agent why \(change.group)"
         case .fallback(let profile, let wanted):
             "the fallback \(profile) runs, because \(wanted.deployment.profile.name) did not fit or kept failing on the usable nodes. "
-                + "`glm-agent events` shows why. When enough nodes work and have no cordon, return with `glm-agent apply --revision \(wanted.number)`; this interrupts the service"
+                + "`glm-agent events` shows why. When enough nodes work and have no cordon, apply your file again, or run `glm-agent apply --revision \(wanted.number)`; this interrupts the service"
         case .transferMismatch(let mismatch): "\(mismatch.evidence): \(mismatch.remedy)"
         case .mixedMemFabric(let sharing, let others):
             "the MemFabric of \(sharing.map(\.name).joined(separator: ", ")) shares a transfer store, and that of "

@@ -91,7 +91,7 @@ import WireProtocol
         cluster.pass(.seconds(20))
         #expect(cluster.processes(of: "prefill-1").isEmpty)
         let why = try cluster.group("prefill-1", by: 0).why
-        #expect(why.contains("for prefill-0, which has the transfer store"), "\(why)")
+        #expect(why.contains("for prefill-0 to start first"), "\(why)")
         #expect(why.contains("stopped by the operator"), "\(why)")
 
         #expect(try cluster.ask(2, .propose(.start(GroupName("prefill-0")))).isAccepted)

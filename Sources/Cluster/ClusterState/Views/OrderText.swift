@@ -25,7 +25,7 @@ extension OrderConsequence {
             "\(node): cordon agreed; it gets no rank until: glm-agent uncordon \(node)"
                 + (kept.isEmpty ? "" : "; it keeps \(kept.text) as long as it serves")
         case .drain(let node):
-            "\(node): drain agreed; it gets no rank until: glm-agent uncordon \(node)"
+            "\(node): drain agreed; it gets no new rank"
 
         case .uncordon(let node, let kept):
             "\(node): uncordon agreed; \(kept.isEmpty ? "it is a spare" : "it keeps \(kept.text)") while it is there"

@@ -37,7 +37,7 @@ extension CommandSpec {
             addresses of its host. The agent stays in the foreground. When it ends, systemd restarts it,
             and the engines continue to run. `glm-agent` without a command does the same on a node that has its file and no agent.
             """,
-        options: [.config, .withInput], ownExitCodes: [.stateDirectory, .duplicate],
+        options: [.nodeConfig, .withInput], ownExitCodes: [.stateDirectory, .duplicate],
         examples: [
             "glm-agent run": "use \(defaultConfiguration)",
             "glm-agent run --config ./agent.yaml": "use another file",

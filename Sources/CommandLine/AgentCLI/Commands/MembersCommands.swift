@@ -45,7 +45,7 @@ extension CommandSpec {
             `shards`: it contains the records of the running engines. Then start the agents, and run
             `glm-agent apply` with the whole file. Running engines continue.
             """,
-        options: [.config, .asOnlyVoter, .acceptLoss, .json],
+        options: [.nodeConfig, .asOnlyVoter, .acceptLoss, .json],
         examples: [
             "glm-agent recover --as-only-voter": "show how complete the log of this node is",
             "glm-agent recover --as-only-voter --accept-loss": "do it",

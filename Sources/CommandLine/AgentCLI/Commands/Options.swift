@@ -9,6 +9,10 @@ extension OptionSpec {
     static let config = OptionSpec(
         "config", value: "FILE", completion: .file,
         "the file of the cluster (default: \(defaultConfiguration), or else ./agent.yaml)")
+    /// For the commands that act on the state of this node.
+    static let nodeConfig = OptionSpec(
+        "config", value: "FILE", completion: .file,
+        "the file of this node (default: \(defaultConfiguration))")
     static let withInput = OptionSpec(
         "with-input",
         "end when standard input ends, and end the engines too; `rehearse` uses this")

@@ -40,7 +40,7 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
         return .success
     }
     try update.checkAndShow()
-    if invocation.arguments.has(.onlyShow) { return .success }
+    if invocation.arguments.has(.preview) { return .success }
     guard try invocation.confirms("this changes \(counted(update.changes.count, "node"))") else {
         return .failure
     }
@@ -63,10 +63,8 @@ extension OptionSpec {
         "[USER@]HOST[=ADDRESS] of each node (default: as in the file)")
     static let ssh = OptionSpec(
         "ssh", value: "COMMAND", "ssh with your options, such as 'ssh -l admin -p 2222'")
-    static let onlyShow = OptionSpec(
-        "dry-run", "check the nodes and show the steps; change nothing")
     fileprivate static let updating: [OptionSpec] = [
-        .hosts, .ssh, .yes, .onlyShow,
+        .hosts, .ssh, .yes, .preview,
         OptionSpec("timeout", value: "DURATION", "how long to wait for each agent (default: 2m)"),
     ]
 }

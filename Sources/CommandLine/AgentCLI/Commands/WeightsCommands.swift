@@ -76,7 +76,7 @@ extension CommandSpec {
             interruption, the same command continues where it has stopped. The command asks before it replaces a
             file, and it removes none. A node that does not answer is left out, and the exit code is then 3.
             """,
-        options: [.sourceNode, .model, .checksum, .config, .hosts, .ssh, .yes, .onlyShow],
+        options: [.sourceNode, .model, .checksum, .config, .hosts, .ssh, .yes, .preview],
         ownExitCodes: [.notReady],
         examples: ["glm-agent weights --from node-1": "give all nodes the weights of node-1"])
 }

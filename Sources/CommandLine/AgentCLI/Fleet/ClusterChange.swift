@@ -304,7 +304,7 @@ struct ClusterChange {
         guard !draining.isEmpty else { return .success }
         let names = draining.map(\.name)
         let code = try invocation.order("/v1/drain", OrderBody(nodes: names)) {
-            DrainedGoal(nodes: names, isForced: false, before: $1)
+            DrainedGoal(nodes: names, isForced: false, before: $1, mayReturn: false)
         }
         guard code == .success, !invocation.arguments.has(.noWait) else {
             throw CommandFailure(

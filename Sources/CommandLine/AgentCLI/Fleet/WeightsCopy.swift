@@ -50,7 +50,7 @@ struct WeightsCopy {
             if !target.files.isEmpty { targets.append(target) }
         }
         for target in targets { try checkSpace(target) }
-        if invocation.arguments.has(.onlyShow) { return .success }
+        if invocation.arguments.has(.preview) { return .success }
         guard try replaced == 0 || invocation.confirms("this replaces \(counted(replaced, "file"))")
         else { return .failure }
         // The first attempt may resume a partial copy of an older file. The second attempt starts at the first byte.

@@ -60,8 +60,9 @@ struct PreviewView {
 
     private var outage: String {
         guard preview.servesNow else {
-            let end = preview.servesAtEnd ? "the service is back" : "another order ends it"
-            return "already now, and until \(end)"
+            return "the service is down now, and "
+                + (preview.servesAtEnd
+                    ? "is back after these steps" : "this order alone does not bring it back")
         }
         guard preview.interrupts else { return "no time" }
         if let old = preview.closedEndpoint {

@@ -10,11 +10,14 @@ struct DrainedGoal: Goal {
     let isForced: Bool
     /// The status before the drain.
     let before: ClusterStatus
+    /// False if the nodes leave the cluster.
+    var mayReturn = true
 
     func progress(at status: ClusterStatus) -> GoalState {
         let names = nodes.joined(separator: " ")
         var progress = GoalState(
-            done: "done: nothing runs on \(names); afterwards: glm-agent uncordon \(names)")
+            done: "done: nothing runs on \(names)"
+                + (mayReturn ? "; afterwards: glm-agent uncordon \(names)" : ""))
         let paused = status.paused(since: before).map(\.name)
         progress.pending = (groups(of: status).filter { !isSettled($0) }.map(\.name) + paused)
             .uniqued

@@ -104,7 +104,9 @@ extension GroupWait {
             "until decode has noticed that the previous generation is gone, "
                 + "\(time.wholeSeconds) after its end"
         case .store(let owner, let isStopped):
-            "for \(owner.isStore ? "" : "\(owner), which has ")the transfer store that it shares"
+            (owner.isStore
+                ? "for the transfer store"
+                : "for \(owner) to start first, because MemFabric may need its transfer store")
                 + (isStopped ? "; \(owner) is stopped by the operator" : "")
         case .storeSharer(let group): "for \(group) to end, which shares its transfer store"
         case .role(let role): "for a \(role.rawValue) group that serves"

@@ -63,7 +63,7 @@ import Testing
     @Test mutating func `an operator reads what a cordon or a drain changes`() {
         #expect(
             state.consequence(of: .cordon(second, .drain)).text
-                == "node-2: drain agreed; it gets no rank until: glm-agent uncordon node-2")
+                == "node-2: drain agreed; it gets no new rank")
 
         #expect(
             state.consequence(of: .cordon(second, .cordon)).text.hasSuffix(

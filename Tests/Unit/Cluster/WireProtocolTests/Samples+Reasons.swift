@@ -227,9 +227,9 @@ private let waits: [(GroupWait, String)] = [
     ),
     (
         .store(owner: prefill, isStopped: true),
-        "for prefill-0, which has the transfer store that it shares; prefill-0 is stopped by the operator"
+        "for prefill-0 to start first, because MemFabric may need its transfer store; prefill-0 is stopped by the operator"
     ),
-    (.store(owner: GroupName("store"), isStopped: false), "for the transfer store that it shares"),
+    (.store(owner: GroupName("store"), isStopped: false), "for the transfer store"),
     (.storeSharer(decode), "for decode-0 to end, which shares its transfer store"),
     (.role(.prefill), "for a prefill group that serves"),
     (.examination(isRepeated: false), "for its nodes to be examined"),

@@ -61,7 +61,7 @@ import Testing
 
     @Test func `an order during an outage does not promise answers`() throws {
         #expect(
-            try text([], servesNow: false).contains("already now, and until the service is back"))
+            try text([], servesNow: false).contains("down now, and is back after these steps"))
     }
 
     @Test(arguments: [true, false])
