@@ -77,6 +77,7 @@ class FirstDay(Cluster):
         self.glm("logs", "decode-0", says=["ready to roll"])
         self.glm("why", "decod-0", code=2, says=["decode-0"])
         self.check_new_key()
+        self.check_lost_secret()
 
         # A node has no key for ssh, and needs none for a change of the deployment.
         first.sh(f"sed s,/data/m$,/data/next, {FILE} | glm-agent apply --yes -")
@@ -104,9 +105,13 @@ class FirstDay(Cluster):
                 ("host_tuning", "host_tunning", 2, "host_tuning"),
                 ("0.100:", "0.254:", 1, "has the endpoint 198.18.0.254"),
                 ("api_key_file: api-key", "api_key_file: other", 2, "neither this machine nor a node has the key"),
-                ("{name: node-", "{ssh: nobody@nowhere, name: node-", 1, "only 0 of 4 nodes answer")]:
+                ("{name: node-", "{ssh: nobody@nowhere, name: node-", 1, "only 0 of 4 nodes answer"),
+                ("{name: node-", "{ssh: visitor@node-2, name: node-", 1, "sudo: a password"),
+                ("198.18.0.4}", "198.18.0.99}", 1, "none of the configured nodes")]:
             self.assertIn(old, good)
             self.glm("apply", self.write("bad.yaml", good.replace(old, new)), "-y", code=code, says=[says])
+        image = self.write("image.yaml", good.replace("engine: rehearsal", "engine: {image: a/sglang:1}"))
+        self.glm("apply", image, "--dry-run", says=["the image a/sglang:1 is not available"])
         self.glm("apply", "agent.yaml", code=1, says=["nothing was done", "--yes"])
         self.apply("--dry-run", "--exit-code", code=3, says=[f"create {SECRET}", "start the agent"])
         self.glm("status", code=4, says=["`glm-agent apply FILE` installs"])
@@ -125,6 +130,13 @@ class FirstDay(Cluster):
             self.apply(says=["nothing to change"])
             self.apply("--dry-run", "--exit-code")
         self.assertEqual(self.agents(), agents)
+
+    def check_lost_secret(self):
+        node, agents = self.nodes[0], self.agents()
+        secret = node.sh(f"cat {SECRET}; rm {SECRET}; systemctl disable --quiet glm-agent")
+        self.apply(says=[f"create {SECRET}"])
+        self.assertEqual(node.sh(f"cat {SECRET}; systemctl is-enabled --quiet glm-agent"), secret)
+        self.assertEqual(self.agents()[1:], agents[1:])
 
     def check_new_key(self):
         """The first run is interrupted after the first node."""
@@ -177,7 +189,7 @@ class Nodes(Cluster):
 
             leaving = int(status["groups"][-1]["ranks"][-1]["node"][-1])
             self.edit(self.entry(leaving), "")
-            self.apply(says=[f"node-{leaving} leaves the cluster", f"node-{leaving}: removed"])
+            self.assertNotIn("uncordon", self.apply(says=[f"node-{leaving} leaves the cluster", f"node-{leaving}: removed"]))
             self.assertEqual(self.nodes[leaving - 1].sh(TRACES), "")
             self.apply(says=["nothing to change"])
         self.assertEqual([note for note in self.status()["notes"] if "its file" in note["text"]], [])
@@ -229,6 +241,26 @@ class Patches(Cluster):
         self.nodes[2].sh("touch /tmp/mended")
         self.glm("maintain", "-y", "--", fails, says=["the command has run on 4 nodes"])
         self.assertIsNone(self.status()["maintenance"])
+
+
+class LateKey(Cluster):
+    def test_no_order_removes_a_key_that_came_later_but_the_file_does(self):
+        self.init("--endpoint", "198.18.0.100")
+        self.edit("api_key_file:", "# api_key_file:")
+        self.apply()
+        self.edit("# api_key_file:", "api_key_file:")
+        self.apply()
+        self.glm("apply", "--undo", "-y", code=1, says=["removes or changes the `--api-key`"])
+        self.assertIn("status 401", chat(URL).error)
+        self.edit("api_key_file:", "# api_key_file:")
+        self.apply(says=["the routers no longer demand a key"])
+        self.assertIsNone(chat(URL).error)
+
+        with self.start("logs", "decode-0", "-f") as log:
+            self.edit("-1p1d-32p-in64k-out1k-50ms", "-16p-in3k5-out1k5-50ms")
+            self.write("agent.yaml", re.sub("fallback:.*\n", "", self.read("agent.yaml")))
+            self.apply()
+            self.assertIn("the deployment no longer has decode-0", log.communicate(timeout=30)[0])
 
 
 class DeadNode(Cluster):
