@@ -107,7 +107,7 @@ class FirstDay(Cluster):
                 ("api_key_file: api-key", "api_key_file: other", 2, "neither this machine nor a node has the key"),
                 ("{name: node-", "{ssh: nobody@nowhere, name: node-", 1, "only 0 of 4 nodes answer"),
                 ("{name: node-", "{ssh: visitor@node-2, name: node-", 1, "sudo: a password"),
-                ("198.18.0.4}", "198.18.0.99}", 1, "none of the configured nodes")]:
+                ("198.18.0.4}", "198.18.0.99}", 2, "node-4: ssh leads to a host that does not have the address")]:
             self.assertIn(old, good)
             self.glm("apply", self.write("bad.yaml", good.replace(old, new)), "-y", code=code, says=[says])
         image = self.write("image.yaml", good.replace("engine: rehearsal", "engine: {image: a/sglang:1}"))
@@ -266,6 +266,9 @@ class LateKey(Cluster):
 class DeadNode(Cluster):
     def test_a_dead_node_keeps_the_fallback_but_not_the_old_key(self):
         self.init("--endpoint", "198.18.0.100")
+        self.network.link(4, "down")
+        self.apply(code=3, says=["left out: node-4", "the groups start when enough nodes answer"])
+        self.network.link(4, "up")
         self.apply()
         self.network.link(1, "down")
         wait_for("the fallback", lambda: (status := self.nodes[1].status())["service"]["cause"] == "fallback" and status["ready"])

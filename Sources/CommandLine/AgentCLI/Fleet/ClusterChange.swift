@@ -86,12 +86,15 @@ struct ClusterChange {
 
     /// Whether the fallback of the file's deployment must go on, because too few nodes answer.
     private var keepsFallback: Bool {
-        guard let (status, state) = cluster, state.isFallback,
-            state.wantedRevision?.deployment == file.deployment
-        else { return false }
-        let usable = members.filter {
-            status.absence(of: $0.node.name) == nil
-                || survey.nodes.map(\.name).contains($0.node.name)
+        guard let state = cluster?.state, state.isFallback else { return false }
+        return state.wantedRevision?.deployment == file.deployment && lacksNodes
+    }
+
+    /// Whether too few nodes answer for one group of each role.
+    private var lacksNodes: Bool {
+        let usable = members.map(\.node.name).filter { name in
+            survey.nodes.map(\.name).contains(name)
+                || cluster.map { $0.status.absence(of: name) == nil } ?? false
         }
         let least = file.deployment.profile.scaled(
             to: [.prefill: 1, .decode: 1, .mixed: 1].filter {
@@ -379,6 +382,10 @@ struct ClusterChange {
     }
 
     private func awaitGroups() throws -> ExitCode {
+        if lacksNodes, !survey.failures.isEmpty {
+            console.out("the groups start when enough nodes answer")
+            return .success
+        }
         let goal = RolloutGoal(
             undoneBefore: try control.status().undone?.revision,
             isFirstStart: cluster?.state.provenRevision ?? 0 == 0)

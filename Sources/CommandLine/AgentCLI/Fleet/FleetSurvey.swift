@@ -61,8 +61,19 @@ struct FleetSurvey {
         }
         let found = try RemoteNode.reach(entries, with: invocation.access.ssh)
         failures = found.failures
+        try checkAddresses(of: entries)
         try meet(found.nodes)
         try plan()
+    }
+
+    /// The cluster would keep a mistyped address of a new node.
+    private func checkAddresses(of entries: [NodeEntry]) throws {
+        let problems = entries.filter { cluster?.state.roster.contains(NodeID($0.name)) != true }
+            .compactMap { entry in entry.address.map { RemoteNode.otherHost(entry.name, $0) } }
+            .filter(failures.contains)
+        guard let whole = file.whole, !problems.isEmpty else { return }
+        let remedy = "correct the address, or give the node a field `ssh`"
+        throw ConfigurationError(problems.map { whole.diagnostic("nodes", "\($0); \(remedy)") })
     }
 
     private mutating func meet(_ nodes: [RemoteNode]) throws {

@@ -193,10 +193,14 @@ extension RemoteNode {
         if let givenAddress, !givenAddress.hasPrefix("127."), !addresses.isEmpty,
             !addresses.contains(NumericAddress(givenAddress)?.text ?? "")
         {
-            throw CommandFailure(
-                "\(name): ssh leads to a host that does not have the address \(givenAddress)")
+            throw CommandFailure(Self.otherHost(name, givenAddress))
         }
         return node
+    }
+
+    /// The failure of a node whose name or login leads to a host without its address.
+    static func otherHost(_ name: String, _ address: String) -> String {
+        "\(name): ssh leads to a host that does not have the address \(address)"
     }
 }
 
