@@ -4,7 +4,7 @@ extension ArgumentParser {
     /// The output of `glm-agent help`.
     var overview: String {
         var text = """
-            glm-agent runs published GLM-5.1 deployments on Atlas 800I A3 nodes.
+            glm-agent runs published GLM-5 deployments on Atlas 800I A3 nodes.
 
             Usage: glm-agent COMMAND [OPTION…]
                    glm-agent COMMAND --help

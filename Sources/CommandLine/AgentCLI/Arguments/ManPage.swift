@@ -8,7 +8,7 @@ extension ArgumentParser {
         var page = """
             .TH GLM-AGENT 8 "" "glm-agent \(version)" "System administration"
             .SH NAME
-            glm-agent \\- runs published GLM-5.1 deployments on a cluster of nodes
+            glm-agent \\- runs published GLM-5 deployments on a cluster of nodes
             .SH SYNOPSIS
             .B glm-agent
             .RI [ COMMAND ]
