@@ -178,7 +178,7 @@ class Docker(EveryRuntime, unittest.TestCase):
         node.set_driver("24.1.0", "V100R001C19")
         self.cluster.start()
         doctor = node.expect("image ID", "doctor")
-        self.assertRegex(doctor, rf"error \[7\].*image ID: .*{other('images', '-q', IMAGE).strip()} on node-2")
+        self.assertRegex(doctor, rf"risk \[7\].*image ID: .*{other('images', '-q', IMAGE).strip()} on node-2")
         self.assertIn("node-1: driver 24.1.0 and CANN 9.0.0 of the image do not list each other", doctor)
 
     def start_inside(self, node):
