@@ -133,7 +133,7 @@ class FirstDay(Cluster):
 
     def check_lost_secret(self):
         node, agents = self.nodes[0], self.agents()
-        secret = node.sh(f"cat {SECRET}; rm {SECRET}; systemctl disable --quiet glm-agent")
+        secret = node.sh(f"cat {SECRET}; rm {SECRET}; systemctl disable --now --quiet glm-agent")
         self.apply(says=[f"create {SECRET}"])
         self.assertEqual(node.sh(f"cat {SECRET}; systemctl is-enabled --quiet glm-agent"), secret)
         self.assertEqual(self.agents()[1:], agents[1:])
@@ -206,7 +206,6 @@ class Nodes(Cluster):
         self.apply(code=3, says=[f"left out: {dead.name}", f"{reinstalled.name} joins the cluster again"])
         self.network.link(number, "up")
         wait_for("the return", lambda: all(member["state"] == "alive" for member in self.members()))
-        wait_for("the difference", lambda: any(member["file_differences"] for member in self.members()))
         self.assertEqual(re.findall(r"(\S+): the agent restarts", self.apply()), [dead.name])
 
     def members(self):

@@ -30,6 +30,9 @@ struct ClusterChange {
     /// How long an agent may take to start, and the agents to elect a leader.
     private static let patience = Duration.seconds(120)
 
+    /// How long a node that has returned may need to report that it has old files.
+    private static let reportTime = Duration.seconds(10)
+
     /// `allowances` are those that the nodes had before an earlier pass of this command.
     init(
         _ file: DeploymentFile, _ whole: AgentConfiguration, _ given: Invocation,
@@ -42,6 +45,12 @@ struct ClusterChange {
         if found == nil, invocation.control.isLocal {
             invocation.access = ClusterAccess(given.arguments, file: text)
             invocation.access.asksOwnAgent = false
+            found = try invocation.control.agreedCluster()
+        }
+        if let newest = found?.status.members.filter({ $0.state == .alive }).map(\.since).max(),
+            case let rest = newest + Self.reportTime - currentWallTime(), rest > .zero
+        {
+            sleep(UInt32(min(rest, Self.reportTime).inSeconds) + 1)
             found = try invocation.control.agreedCluster()
         }
         cluster = found.map { ($0.status, $0.state) }
