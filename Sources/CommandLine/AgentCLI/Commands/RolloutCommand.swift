@@ -57,17 +57,26 @@ func applyFile(_ invocation: Invocation) throws -> ExitCode {
         try invocation.control.confirmed("/v1/deployment?wanted=true") as Deployment
     }
     invocation.console.warn(file.warnings)
-    if let whole = file.whole, invocation.access.namedSocket == nil {
+    let isNamed = invocation.access.namedSocket != nil
+    if let whole = file.whole, try !isNamed && !hasAgentWithoutUnit() {
         return try ClusterChange(file, whole, invocation).run()
     }
     try invocation.checkCluster(of: file)
     if file.whole != nil {
         invocation.console.complain(
-            "note: with a socket or a URL, `apply` changes only the deployment, and no file of a node"
+            "note: \(isNamed ? "with a socket or a URL" : "if systemd does not run the agent"), `apply` changes only the deployment, and no file of a node"
         )
     }
     try invocation.checkNeeds(of: file)
     return try invocation.apply(file.deployment)
+}
+
+/// Whether an agent answers on this host that a pod, a container or a person has started. Whoever has started it also manages its files.
+private func hasAgentWithoutUnit() throws -> Bool {
+    guard (try? ControlClient(socket: defaultControlSocket).status()) != nil else { return false }
+    let loop = try Loop()
+    defer { loop.close() }
+    return try !ShellJob(loop, "systemd", command: "systemctl is-active glm-agent").succeeds()
 }
 
 extension Invocation {
@@ -183,8 +192,9 @@ extension CommandSpec {
             must change. A second run changes nothing, and an interrupted run continues. A node that does not answer is left out, and the
             exit code is then 3.
 
-            With --socket, or with a file as `glm-agent deployment` prints it, the command changes only the deployment. Each change is a
-            revision. --undo returns to the deployment before the last change, unless the cluster has already done so.
+            The command changes only the deployment with --socket, with a file as `glm-agent deployment` prints it, and beside an agent
+            that systemd does not run. Each change is a revision.
+            --undo returns to the deployment before the last change, unless the cluster has already done so.
 
             The changed groups are replaced as by `glm-agent restart`, one after the other. A group whose environment
             and command stay the same continues to run. If the first new group fails or cannot start, the change is undone,
