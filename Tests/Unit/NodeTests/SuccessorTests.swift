@@ -267,12 +267,14 @@ import Testing
     {
         var cluster = try settled(.onePrefill, nodes: 6)
         let router = try cluster.nodes(of: "router")[0]
+        let old = cluster.processes(of: "decode-0")
         cluster.simulation.crashAgent(router)
         cluster.pass(.seconds(15))
         #expect(
             try cluster.ask(5, .propose(.restart(GroupName("decode-0"), Self.careful))).isAccepted)
         let end = cluster.simulation.now + .seconds(60)
         keepServing(&cluster) { $0.simulation.now > end }
+        #expect(cluster.processes(of: "decode-0") == old, "a router without its agent uses them")
         cluster.simulation.startAgent(router)
         keepServing(&cluster)
     }

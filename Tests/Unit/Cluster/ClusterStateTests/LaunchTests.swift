@@ -54,6 +54,15 @@ import Testing
         #expect(wait() == nil)
     }
 
+    @Test mutating func `a finding that arrives just before the next launch is not lost`() {
+        state.end("decode-0")
+        let place = RankPlace(NodeRank(1), on: Self.last)
+        let late = FailureDiagnosis(.schedulerLost, of: place, at: Fixture.time)
+        (facts.goneFor, facts.betterDiagnosis) = (.forever, (late, age: .zero))
+        #expect(wait() == nil)
+        #expect(state.record(of: Self.decode).lastFailure?.cause.diagnosis == late)
+    }
+
     enum Obstacle {
         case leftovers, stop, stopWithLeftovers, absentNode, silentNode, staleNode, examination,
             finding
