@@ -135,7 +135,7 @@ struct EngineProgress: Hashable, Sendable {
         if old.sending == 0 { sentAt = time }
         if let count = new.output {
             if count > output ?? count { sentAt = time }
-            if count != output || endsPass { stepsAtOutput = new.steps }
+            if count != output { stepsAtOutput = new.steps }
             output = count
         } else if new.sending < old.sending, output == nil {
             sentAt = time

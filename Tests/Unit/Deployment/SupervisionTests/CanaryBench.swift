@@ -40,6 +40,8 @@ struct CanaryBench {
     var hasCounters = true
     /// The speed of prefill. A pass has up to 16384 tokens.
     var tokensPerSecond = 32768
+    /// The speed of decode. It renews its snapshot after 15 steps.
+    var stepsPerSecond = 20
     private(set) var canary = Canary()
     private(set) var verdicts = Verdicts()
     private(set) var second = 1000
@@ -169,6 +171,7 @@ struct CanaryBench {
         case .rejectsDrafts: accepted = since * 1200 + (time - since) * 410
         default: break
         }
+        if shard.group.role == .decode { clock -= clock % max(15 / stepsPerSecond, 1) }
         let work = condition == .awaitsPrefill ? since : clock
         let micros = (since + (work - since) * factor) * 1_000_000
         rank.timestamp = clock * 1000
@@ -176,7 +179,8 @@ struct CanaryBench {
             rank.prefill = .init(
                 steps: work * 2, units: work * tokensPerSecond, microseconds: micros)
             if shard.group.role != .prefill {
-                rank.decode = .init(steps: work * 20, units: work * 400, microseconds: micros)
+                rank.decode = .init(
+                    steps: work * stepsPerSecond, units: work * 400, microseconds: micros)
                 rank.generated = accepted
             }
         }

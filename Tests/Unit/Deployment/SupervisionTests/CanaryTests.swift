@@ -17,6 +17,17 @@ private let mixed = ["mixed-0", "mixed-1"]
         return bench
     }
 
+    @Test(arguments: [3, 5, 20])
+    func `a frozen detokenizer stays a finding, however slow the steps of decode are`(steps: Int) {
+        var bench = CanaryBench(["prefill-0", "decode-0"])
+        bench.stepsPerSecond = steps
+        #expect(bench.run(60).isEmpty)
+        bench.set("decode-0", .frozenDetokenizer(isFull: false))
+        bench.run(25 + 120 / steps)
+        let silent = (0..<120).filter { _ in bench.run(1) != ["decode-0"] }
+        #expect(silent.isEmpty)
+    }
+
     @Test(
         arguments: [
             (pair, "prefill-0", .losesRequests, .neverScheduled),
