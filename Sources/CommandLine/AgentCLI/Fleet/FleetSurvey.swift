@@ -158,9 +158,10 @@ struct FleetSurvey {
                 own.append("join: true")
             }
             var files = try wanted.files(replacing: has, adding: own)
-            if node[.package].isEmpty,
-                node[.program].isEmpty || node[.enabled].isEmpty && !node[.unit].isEmpty
-            {
+            // pip may have put the program where the unit does not look for it.
+            let lacksUnit =
+                node[.enabled].isEmpty || has == nil && node[.program] != ProgramFiles.program
+            if node[.package].isEmpty, node[.program].isEmpty || lacksUnit && !node[.unit].isEmpty {
                 files.merge(try programs.files(for: node)) { $1 }
             }
             if file.deployment.engine.image != nil, !node[.runtime].isEmpty,
