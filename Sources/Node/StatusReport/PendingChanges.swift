@@ -49,17 +49,27 @@ extension StatusReport {
             }
             return (name, wait)
         }
+        let blocked = held.first { [.interruption, .spare].contains($0.wait) }
         // Other groups may be down for their own reasons.
         let down = plan.groups.map(\.name).filter { name in
             state.isWanted(name) && !(state.current(of: name)?.takesTraffic ?? false)
                 && (pending.contains(name) || held.contains { $0.wait == .service(of: name) })
+                && !(blocked != nil && awaitsPartner(name))
         }.map(wait(for:))
-        let blocked = held.first { [.interruption, .spare].contains($0.wait) }
         return RolloutProgress(
             profile: deployment.profile.name, pending: pending,
             wait: gateWait(among: pending) ?? down.first(where: \.needsOperator) ?? down.first
                 ?? (state.retired.isEmpty ? blocked.map { .nodes($0.group, $0.wait) } : nil),
             predecessors: state.retired.map { ClusterStatus.Predecessor($0) })
+    }
+
+    /// Whether a group has loaded, and can get requests only when the other role has been replaced.
+    private func awaitsPartner(_ group: GroupName) -> Bool {
+        guard let new = state.current(of: group), new.stage == .testing else { return false }
+        return !state.running.contains {
+            $0.role.isEngine && $0.role != new.role && state.canPair(new, $0)
+        }
+            && new.role != .mixed
     }
 
     /// Nil unless the revision in force has undone a change.

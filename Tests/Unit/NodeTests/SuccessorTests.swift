@@ -263,6 +263,16 @@ import Testing
         cluster.wait(.seconds(60)) { $0.simulation.serves }
     }
 
+    @Test func `a group without a partner does not hide that the change needs consent`() throws {
+        var cluster = try settled(.twoPrefills, nodes: 6)
+        try cluster.killShard("prefill-1", rank: 1)
+        try order("weights", &cluster)
+        cluster.pass(.seconds(60))
+        #expect(try cluster.group("prefill-1", by: 0).why.contains("partner"), "\(cluster.story)")
+        let rollout = try #require(cluster.status(0).rollout)
+        #expect(rollout.isHalted && rollout.waits?.contains("only with an interruption") == true)
+    }
+
     @Test func `a predecessor stays while a router without its agent sends requests to it`() throws
     {
         var cluster = try settled(.onePrefill, nodes: 6)
