@@ -16,6 +16,8 @@ extension ClusterSimulation {
     mutating func awaitConvergence() {
         // Random launch obstacles continue after the repairs, and each delays a launch by up to ten seconds.
         let limit = configuration.convergenceLimit * (configuration.obstacleChance > 0 ? 2 : 1)
+        // A view from before the repairs does not show that the streams are open again.
+        advance(to: now + .seconds(Self.oldestViewSeconds))
         let isSettled = { (cluster: ClusterSimulation) in
             // A cut may last beyond the period of the faults, and the cluster may seem well for a moment.
             !cluster.network.pairs.contains { cluster.network[$0].isCut }
@@ -131,7 +133,7 @@ extension ClusterSimulation {
                     .map { "\(group.name)/\($0.rank) is \($0.state) (\($0.why))" }
             }
             return "\(nodes[index].node): \(own.joined(separator: ", ")), "
-                + "leader \(status.leader ?? "none"), runs \(engines), "
+                + "leader \(status.leader ?? "none") as of \(status.ageSeconds ?? .infinity) s ago, runs \(engines), "
                 + "says: \(reasons.isEmpty ? "ready" : reasons)"
         }.joined(separator: " | ")
     }
