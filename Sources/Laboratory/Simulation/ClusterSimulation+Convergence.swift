@@ -17,14 +17,17 @@ extension ClusterSimulation {
         // Random launch obstacles continue after the repairs, and each delays a launch by up to ten seconds.
         let limit = configuration.convergenceLimit * (configuration.obstacleChance > 0 ? 2 : 1)
         // A view from before the repairs does not show that the streams are open again.
-        advance(to: now + .seconds(Self.oldestViewSeconds))
+        let viewTime = Duration.seconds(Self.oldestViewSeconds)
+        advance(to: now + viewTime)
         let isSettled = { (cluster: ClusterSimulation) in
             // A cut may last beyond the period of the faults, and the cluster may seem well for a moment.
             !cluster.network.pairs.contains { cluster.network[$0].isCut }
                 && cluster.hasConverged || cluster.restsAsOrdered
         }
         // A node that has flapped gets a rank only after its hold.
-        guard advance(upTo: limit, until: isSettled) || advance(upTo: longestHold, until: isSettled)
+        guard
+            advance(upTo: limit - viewTime, until: isSettled)
+                || advance(upTo: longestHold, until: isSettled)
         else {
             return invariants.broken("not converged \(limit) after the last fault: \(missing)")
         }

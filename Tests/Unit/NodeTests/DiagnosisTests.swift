@@ -73,6 +73,22 @@ import Testing
         cluster.settle()
     }
 
+    @Test func `a finding that arrives just before the next launch is not lost`() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 4) { $0.hangChance = 0 }
+        cluster.settle()
+        let process = try #require(
+            cluster.processes(of: "decode-0").first { $0.shard.rank.value == 1 })
+        let index = cluster.index(process.node)
+        let found = finding("EI0016", cluster, on: index)
+        try cluster.killShard("decode-0", rank: 1)
+        cluster.simulation.advance(upTo: .seconds(5)) {
+            $0.newestMachine?.state.record(of: process.shard.group).lastFailure != nil
+        }
+        cluster.simulation.give(.logFound(process.shard, [found]), to: index)
+        cluster.settle()
+        #expect(try cluster.group("decode-0", by: 0).lastFailure?.diagnosis?.kind == "EI0016")
+    }
+
     @Test func `if a node is lost, the diagnosis uses the findings of the reachable nodes`() throws
     {
         var cluster = try Cluster(.onePrefill, nodes: 5)
