@@ -11,7 +11,7 @@ import Supervision
 import Testing
 
 private let isThorough = getenv("GLM_TEST_NIGHTLY") != nil
-private let chosenCase = getenv("GLM_TEST_CASE").map { String(cString: $0) }
+let chosenCase = getenv("GLM_TEST_CASE").map { String(cString: $0) }
 private let careful = Strategy(mayInterrupt: false)
 
 @Suite struct ReconcileTests {

@@ -24,10 +24,23 @@ struct Client {
 
     /// Whether the wanted deployment has not given any right answer yet. Its tests then restart nothing.
     private var isUntried = false
+    /// Since when it gives right answers. A test shows that only after its own time.
+    private var rightSince: Duration?
+    private var lastOutage = Duration.zero
+    /// When a defect will end the newest engine of a group, if no sound node was free at its launch.
+    private var forcedDeaths: [GroupName: Duration] = [:]
     private var harmfulSince: [InstanceID: Duration] = [:]
 
     /// Only an operator ends a fallback, so it must not begin without need.
-    mutating func started(_ engine: World.Engine) {
+    mutating func started(_ engine: World.Engine, in world: World) {
+        let used = world.engines.values.filter { $0.role.isEngine && $0.goneAt == nil }
+            .flatMap(\.assignment.nodes)
+        let hasSpare = world.nodes.map(\.node).contains {
+            isSound($0, in: world) && !(used + engine.assignment.nodes).contains($0)
+        }
+        if engine.role.isEngine {
+            forcedDeaths[engine.assignment.name] = hasSpare ? nil : engine.death?.time
+        }
         if engine.role.isEngine, wanted?.profile.role(engine.role) == nil, !hadTrouble {
             complain("a fallback begins, although the wanted profile has always had its nodes")
         }
@@ -71,11 +84,11 @@ struct Client {
             || workers(in: world).joined().contains { $0.group.role == .mixed && world.works($0) }
         judgeEjections(world)
         let engines = world.engines.filter { $0.value.role.isEngine && world.answers($0.key) }
-        if isServed, isUntried,
-            engines.values.allSatisfy({ wanted?.runsTheSame($0.assignment) ?? false })
-        {
-            isUntried = false
-        }
+        let isRight =
+            isServed && isUntried
+            && engines.values.allSatisfy { wanted?.runsTheSame($0.assignment) ?? false }
+        rightSince = isRight ? rightSince ?? world.now : nil
+        if let rightSince, world.now - rightSince >= Leader.testTime { isUntried = false }
         hadTrouble =
             hadTrouble || !world.defects.isEmpty || world.storageReturns > .zero
             || soundNodes(in: world) < wanted?.profile.leastNodes ?? 0
@@ -92,14 +105,25 @@ struct Client {
                 complain("\(prefill.group) meets more decode ranks than MemFabric can")
             }
         }
-        // A decision cannot know of an engine that has died just before it, or before the routers have followed it.
+        // A decision cannot know of a fault that is too new, or that comes before the routers have followed it.
+        func isNew(_ time: Duration?, noticedAfter delay: Duration) -> Bool {
+            time.map { (.zero...delay + World.routerDelay).contains(world.now - $0) } ?? false
+        }
         let isRace = world.engines.values.contains {
-            $0.death.map {
-                (.zero...Leader.noticeTime + World.routerDelay).contains(world.now - $0.time)
-            } ?? false
+            isNew($0.death?.time, noticedAfter: Leader.noticeTime)
+                || isNew($0.hangsSince, noticedAfter: Leader.testTime * 2)
         }
         if wasServed, !isServed, isCausedByCluster, !acceptsInterruption, !isRace {
             complain("the cluster has interrupted the service, and no order allows that")
+        }
+        if wasServed != isServed {
+            // A suspicion expires, so a node that is still defective may get an engine again if no other is free.
+            if wasServed, forcedDeaths.values.contains(world.now),
+                world.now - lastOutage > FailureSeries.memory
+            {
+                lastChange = world.now
+            }
+            lastOutage = world.now
         }
         if !isServed, let deadline = deadline(in: world), world.now >= deadline {
             complain(
@@ -126,9 +150,11 @@ struct Client {
     }
 
     func soundNodes(in world: World) -> Int {
-        world.nodes.map(\.node).count {
-            world.downSince[$0] == nil && world.defects[$0] == nil && !drained.contains($0)
-        }
+        world.nodes.count { isSound($0.node, in: world) }
+    }
+
+    private func isSound(_ node: NodeID, in world: World) -> Bool {
+        world.downSince[node] == nil && world.defects[node] == nil && !drained.contains(node)
     }
 
     /// The groups of a role to which a router sends requests.

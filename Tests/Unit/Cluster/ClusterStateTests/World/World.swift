@@ -89,7 +89,8 @@ struct World {
     }
 
     var stamp: Stamp { Stamp(WallTime(millisecondsSinceEpoch: 1_800_000_000_000) + now) }
-    var story: String { history.suffix(70).joined(separator: "\n") }
+    /// The last events. The replay of one case prints all.
+    var story: String { history.suffix(chosenCase == nil ? 70 : .max).joined(separator: "\n") }
 
     mutating func note(_ text: String) { history.append("\(Int(now.inSeconds)) s  \(text)") }
 
@@ -178,7 +179,9 @@ struct World {
         }
         let before = state
         state = next
-        for id in engines.keys.sorted()
+        // A router that ends in the same step sends no more requests.
+        let ids = engines.keys.sorted()
+        for id in (ids.filter { $0.group.role == .router } + ids).uniqued
         where engines[id]?.goneAt == nil && !(state.instance(id)?.isRunning ?? false) {
             stop(id)
         }
@@ -225,7 +228,8 @@ struct World {
         {
             engine.death = (now + .seconds(1), nil)
         }
-        client.started(engine)
+        let world = self
+        client.started(engine, in: world)
         if let down = instance.nodes.first(where: { downSince[$0] != nil }) {
             engine.death = (now, down)
         }
