@@ -48,8 +48,26 @@ extension ReplicatedState {
     /// The number of the revision in force. 0 before the first one.
     public var revision: UInt64 { revisions.isEmpty ? 0 : revisions[revisions.count - 1].number }
 
-    /// The newest revision that is no fallback. It is the one in force unless a fallback runs.
-    public var wantedRevision: Revision? { revisions.last { !isFallback($0) } }
+    /// The newest revision that is no fallback, and was not undone. It is the one in force unless a fallback runs.
+    public var wantedRevision: Revision? { wanted(upTo: revision) }
+
+    private func wanted(upTo number: UInt64) -> Revision? {
+        revisions.last { $0.number <= number && !isFallback($0) && !isUndone($0) }
+    }
+
+    /// The revisions that are in force or wanted, now or after the undoing of a change.
+    private var neededRevisions: [UInt64] {
+        [revision, provenRevision].flatMap { [$0, wanted(upTo: $0)?.number ?? 0] }
+    }
+
+    /// The undoing of a change takes back all revisions after the proven one.
+    private func isUndone(_ revision: Revision) -> Bool {
+        for later in revisions where later.number >= revision.number {
+            if case .undo = later.author, later.number > revision.number { return true }
+            if later.isProven { return false }
+        }
+        return false
+    }
 
     /// Whether the revision in force is a fallback.
     public var isFallback: Bool { revisions.last.map(isFallback) == true }
@@ -97,9 +115,7 @@ extension ReplicatedState {
     /// The deployments that run, are wanted, or would return in a rollback.
     public var liveDeployments: [Deployment] {
         let before = revisions.last { $0.isProven && $0.number < revision }
-        let numbers =
-            running.map(\.revision)
-            + [revision, provenRevision, wantedRevision?.number, before?.number].compactMap { $0 }
+        let numbers = running.map(\.revision) + neededRevisions + [before?.number ?? 0]
         return revisions.filter { numbers.contains($0.number) }.map(\.deployment).uniqued
     }
 
@@ -137,12 +153,33 @@ extension ReplicatedState {
             && deployment(ofRevision: provenRevision).map { !$0.runsTheSame(group) } ?? false
     }
 
+    /// The newest revision that is neither a fallback nor the way back from one. These keep what it has changed.
+    private var lastChange: Revision? {
+        revisions.last {
+            switch $0.author {
+            case .fallback, .retry: false
+            case .file, .order, .undo: true
+            }
+        }
+    }
+
+    /// Whether a group of a fallback, or of the way back from one, has a launch from that change which has never served.
+    private func keeps(_ change: Revision, in group: Assignment) -> Bool {
+        guard let proven = deployment(ofRevision: provenRevision) else { return false }
+        let fallbacks = proven.fallbacks.indices.compactMap(proven.fallingBack)
+        // Only failed engines lead to the fallback again, so a router that cannot start must do that by itself.
+        return !fallbacks.contains { $0.runsTheSame(group) }
+            && (change.number > provenRevision
+                || group.role == .router
+                    && !revisions.contains { $0.isProven && $0.deployment == change.deployment })
+    }
+
     /// Whether the change is undone if this group cannot start. It is if the change has altered the launch of the group, and
     /// no group of its role gets requests with the new one.
     func dependsOnUnprovenChange(_ group: Assignment) -> Bool {
-        guard !strategy.isAtOnce, case .order = revisions.last?.author, isChanged(group) else {
-            return false
-        }
+        guard isChanged(group), let change = lastChange, case .order = change.author,
+            !change.strategy.isAtOnce, change.number == revision || keeps(change, in: group)
+        else { return false }
         return !current.contains {
             $0.takesTraffic && $0.revision == revision && $0.role == group.role
         }
@@ -227,10 +264,11 @@ extension ReplicatedState {
     }
 
     private mutating func trimHistory() {
-        let inUse = Set(
-            running.map(\.revision) + [
-                revision, provenRevision, wantedRevision?.number ?? 0,
-            ])
+        // It shows that a later undoing has returned to a fallback, and how far.
+        let fallback = revisions.last {
+            if case .fallback = $0.author { $0.isProven } else { false }
+        }
+        let inUse = Set(running.map(\.revision) + neededRevisions + [fallback?.number ?? 0])
         var bytes = 0
         let newest = revisions.suffix(Self.historyLimit).reversed().prefix {
             bytes += $0.deployment.encoded.count
