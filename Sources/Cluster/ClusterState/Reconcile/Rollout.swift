@@ -145,6 +145,10 @@ struct Rollout: Rules {
                 isTakenBack(old) || cannotBeReplaced(old) || lacksNodesForService
             {
                 next.reinstate(old, stamp)
+            } else if Succession(self).lacksConsent(toRetry: old) {
+                // After a lost node, the order goes on. After a failure, it could cost a prefill group in each round.
+                if state.record(of: old.name).failures > 0 { next.giveUp(old.name, stamp) }
+                next.reinstate(old, stamp)
             }
         }
     }
@@ -155,7 +159,6 @@ struct Rollout: Rules {
         return old.role == .router && planned.http == old.assignment.http
             && planned.ranks == old.assignment.ranks
             || state.isOptional(old) && state.record(of: old.name).isGivenUp
-
     }
 
     /// Whether the order for which an instance retired was taken back.

@@ -58,11 +58,14 @@ struct Succession: Rules {
             case .planChanged:
                 held[old.name] = state.plan?.unplaced(old.name).map { .unplaced($0.reason, []) }
                 return false
-            case .preempted
-            where state.isServing && !replacement.strategy.mayInterrupt && !isDispensable(old):
+            case .preempted where lacksConsent(toEnd: old, replacement):
                 held[old.name] = .interruption
                 return false
             case .removed where changesLayout: return false
+            case .removed
+            where old.role.isEngine && isInTheWay(old) && lacksConsent(toEnd: old, replacement):
+                held[old.name] = .interruption
+                return false
             case .removed:
                 let staying = state.groups.map(\.name).filter {
                     $0.role == old.role && state.isWanted($0)
@@ -79,11 +82,12 @@ struct Succession: Rules {
         }.map { Retirement($0, keepsTraffic: false) }
     }
 
-    /// Whether another instance of the role takes traffic, and keeps its nodes.
-    private func isDispensable(_ old: Instance) -> Bool {
-        state.workers.contains {
-            $0.role == old.role && ($0.isRetired || state.plan?.group($0.name) != nil)
-        }
+    /// Whether the order forbids an interruption, and no other instance of the role takes traffic and keeps its nodes.
+    private func lacksConsent(toEnd old: Instance, _ replacement: Replacement) -> Bool {
+        state.isServing && !replacement.strategy.mayInterrupt
+            && !state.workers.contains {
+                $0.role == old.role && ($0.isRetired || state.plan?.group($0.name) != nil)
+            }
     }
 
     private func replacement(of outdated: [Outdated], _ held: inout Held) -> [Retirement] {
@@ -283,6 +287,19 @@ struct Succession: Rules {
         if hasPeer(first) { return .step([Retirement(outdated, keepsTraffic: false)]) }
         // The only prefill group will have to end before its successor serves.
         return step[0].replacement.strategy.mayInterrupt ? nil : .interruption
+    }
+
+    /// Whether another decode successor would end the last prefill group, because that has met the ranks of a failed one.
+    func lacksConsent(toRetry decode: Instance) -> Bool {
+        let prefills = state.current.filter {
+            $0.takesTraffic && $0.role == .prefill && state.plan?.group($0.name) != nil
+        }
+        guard decode.role == .decode, decode.retirement?.strategy.mayInterrupt == false,
+            state.record(of: decode.name).failureOfLatest != nil, prefills.count == 1,
+            let limit = state.rankLimit(of: prefills[0], meeting: [decode])
+        else { return false }
+        let outdated = (prefills[0], Replacement(limit))
+        return lenders(for: [Retirement(outdated, keepsTraffic: true)]) == nil
     }
 
     /// One group of each role starts beside the obsolete ones. The others keep their traffic until these take it.
