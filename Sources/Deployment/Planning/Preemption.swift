@@ -15,7 +15,7 @@ struct Preemption {
         for role in search.shapes.map(\.role).uniqued {
             let wanted = groups(of: role).filter { activity(of: $0) > .obsolete }
             guard !wanted.contains(where: { search.canStart($0, in: placement) }),
-                let group = wanted.max(by: { keptRanks(of: $0) < keptRanks(of: $1) })
+                let group = wanted.max(by: { claim(of: $0) < claim(of: $1) })
             else { continue }
             // A node with errors is better than no node, because the launch gate examines it again.
             let hasNodes = wanted.contains(where: placement.isPlaced)
@@ -80,5 +80,10 @@ struct Preemption {
         holdings[search.shapes[group].name]?.activity ?? .waiting
     }
 
-    private func keptRanks(of group: Int) -> Int { kept.holders[group].count { $0 != nil } }
+    /// A group that has taken the node of a running one does not keep it yet. It must take it again in each plan until that one ends.
+    private func claim(of group: Int) -> (Int, Int) {
+        let held = holdings[search.shapes[group].name].flatMap { $0.isAssigned ? $0.nodes : nil }
+        let sound = search.candidates.count { $0.keepsRanks && held?.contains($0.node) ?? false }
+        return (sound, kept.holders[group].count { $0 != nil })
+    }
 }
