@@ -31,15 +31,19 @@ extension ReplicatedState {
         }
     }
 
+    /// The nodes to which the failures of a group point.
+    func suspects(of group: GroupName) -> [NodeID] {
+        record(of: group).series.suspects(mayGiveUp: mayGiveUp(group))
+    }
+
     /// Changes the failures of a group, and taints the nodes to which they then point.
     private mutating func changeSeries(
         of group: GroupName, at time: WallTime, _ change: (inout FailureSeries) -> Void
     ) {
-        let mayGiveUp = mayGiveUp(group)
-        let before = record(of: group).series.suspects(mayGiveUp: mayGiveUp)
+        let before = suspects(of: group)
         update(group) { change(&$0.series) }
         taints.removeAll { $0.cause == .failures(of: group) && before.contains($0.node) }
-        for node in record(of: group).series.suspects(mayGiveUp: mayGiveUp) {
+        for node in suspects(of: group) {
             taint(node, .failures(of: group), at: time, for: FailureSeries.memory)
         }
     }

@@ -143,20 +143,24 @@ public struct FailureSeries: Codable, Hashable, Sendable {
 
     // MARK: - Suspects
 
-    /// The nodes that the group should leave. A group that may be given up moves only on the evidence of its logs.
+    /// The nodes that the group should leave. A group that may be given up for its failed starts moves only on the evidence
+    /// of its logs.
     public func suspects(mayGiveUp: Bool) -> [NodeID] {
-        guard !mayGiveUp else { return starts.compactMap(provenSuspect).uniqued }
-        var (blamed, guessed): ([NodeID], [NodeID]) = ([], [])
+        if mayGiveUp, failedStarts > 0 { return starts.compactMap(provenSuspect).uniqued }
+        var (blamed, guessed, crashed): ([NodeID], [NodeID], [NodeID]) = ([], [], [])
         for (index, failure) in failures.enumerated() {
             let stuck = (blamed + guessed).filter(failure.nodes.contains)
-            if !stuck.isEmpty, (blamed + guessed).contains(where: { !stuck.contains($0) }) {
-                // No other node was left. So the earlier suspects get another chance.
-                (blamed, guessed) = (blamed.filter(stuck.contains), guessed.filter(stuck.contains))
+            let others = (blamed + guessed).filter { !stuck.contains($0) }
+            if !stuck.isEmpty, !others.isEmpty {
+                // No other node was left. So the earlier suspects get another chance, and last those that have crashed engines.
+                let kept = stuck + (others.allSatisfy(crashed.contains) ? [] : crashed)
+                (blamed, guessed) = (blamed.filter(kept.contains), guessed.filter(stuck.contains))
             } else if let node = blamedNode(at: index) {
                 (blamed, guessed) = ((blamed + [node]).uniqued, [])
+                if !failure.isStart { crashed.append(node) }
             } else if index > 0, failures[index - 1...index].allSatisfy({ $0.isStart || $0.isTest })
             {
-                guessed = steadiestNode(at: index).map { [$0] } ?? []
+                guessed = guesses(at: index)
             }
         }
         return (blamed + guessed).uniqued
@@ -175,13 +179,23 @@ public struct FailureSeries: Codable, Hashable, Sendable {
             ? failure.faultyNode : nil
     }
 
-    /// The node that has taken part in the most failures in a row. Without evidence, each node gets its turn in this way.
-    private func steadiestNode(at index: Int) -> NodeID? {
+    /// Without evidence, the group exchanges one node after the other. It first leaves the node that has taken part in the most
+    /// failures in a row. It avoids the nodes that it has left, except one with which it has not failed in this way yet.
+    private func guesses(at index: Int) -> [NodeID] {
+        let (past, last) = (failures[...index], failures[index])
         func weight(_ node: NodeID) -> (Int, Int) {
-            let run = failures[...index].reversed().prefix { $0.nodes.contains(node) }
-            return (run.count, failures[index].firstNode == node ? 1 : 0)
+            let run = past.reversed().prefix { $0.nodes.contains(node) }
+            return (run.count, last.firstNode == node ? 1 : 0)
         }
-        return failures[index].nodes.max { weight($0) < weight($1) }
+        let steadiest = last.nodes.sorted { weight($0) > weight($1) }
+        let left = past.flatMap(\.nodes).uniqued.filter { !last.nodes.contains($0) }
+        for node in steadiest {
+            let untried = left.first { other in
+                !past.contains { Set($0.nodes) == Set(last.nodes.map { $0 == node ? other : $0 }) }
+            }
+            if let untried { return [node] + left.filter { $0 != untried } }
+        }
+        return steadiest.prefix(1) + left
     }
 
     /// A node is no suspect if the same failure has also happened elsewhere.

@@ -42,6 +42,7 @@ public struct Reconciler: Sendable {
             plan.proveRevision,
             plan.undoBlockedChange,
             taints.retrySuspects,
+            taints.joinSoundNodes,
             plan.fallBack,
             rollout.endAtOnce,
             launch.giveUpOrResume,

@@ -124,6 +124,12 @@ import Testing
         #expect(!series.rule(on: [Self.first, Self.second], budget: 1, mayGiveUp: false).givesUp)
     }
 
+    @Test func `a new launch that has had requests leaves its suspects too`() {
+        var series = FailureSeries()
+        for _ in 1...2 { series.add(Self.crash(Self.failure(Self.mayHeal)), isEngine: true) }
+        #expect(series.suspects(mayGiveUp: true) == [Self.second])
+    }
+
     @Test func `only the budget limits the starts of a router`() {
         let starts = series(
             ofStarts: [Self.failure(Self.ofCommand), Self.failure(Self.ofCommand)], isEngine: false)
