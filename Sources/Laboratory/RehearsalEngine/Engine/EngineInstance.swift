@@ -123,6 +123,7 @@ public final class EngineInstance {
         onExit = nil
         surface?.onIdle = nil
         client.close()
+        fabric?.close()
         (meeting, fabric, registration, surface, resources) = (nil, nil, nil, nil, [])
     }
 

@@ -16,6 +16,7 @@ final class ForwardFabric {
     private let schedulers: Gate
     private let marks: [UInt64]
     private let send: (RankFrame, _ rank: Int) -> Void
+    private var isClosed = false
     private var lastTag: UInt32 = 0
     private var waiting: [UInt32: (count: Int, completion: Completion)] = [:]
 
@@ -29,6 +30,9 @@ final class ForwardFabric {
         self.schedulers = schedulers
         marks = shape.marks.map { marksAnswers ? $0 : 0 }
     }
+
+    /// Forgets the work that waits for other nodes. It holds the requests, and they hold this fabric.
+    func close() { (isClosed, waiting) = (true, [:]) }
 
     /// A collective operation without work. `completion` is called when all nodes have taken part.
     func synchronize(completion: @escaping () -> Void) {
@@ -80,6 +84,7 @@ final class ForwardFabric {
     private func ask(
         _ rank: Int, _ kind: RankFrame.Kind, _ work: [DeviceWork], completion: @escaping Completion
     ) {
+        guard !isClosed else { return }
         guard rank != nodeRank else { return compute(kind, work, completion: completion) }
         lastTag &+= 1
         waiting[lastTag] = (work.count, completion)
