@@ -34,7 +34,6 @@ final class EngineSurface {
         case (.get, "/health"), (.get, "/health_generate"): health(responder)
         case (.get, _): responder.respond(document(request.path) ?? notFound)
         case (.post, "/flush_cache"): responder.respond(.text("Cache flushed.\n"))
-        case (.post, "/abort_request"): responder.respond(abort(request))
         case (.post, "/update_weights_from_disk"): responder.respond(updateWeights(request))
         default: responder.respond(notFound)
         }
@@ -71,9 +70,9 @@ final class EngineSurface {
         guard isBusy else { return }
         self.isBusy = true
         service.load.ranks[0].requests[.running, default: 0] += 1
-        _ = service.inference.start(
-            ToySequence(prompt: "busy", tokenLimit: 1_000_000), requestID: "busy"
-        ) { [load = service.load] _ in load.countToken(of: 0) }
+        _ = service.inference.start(ToySequence(prompt: "busy", tokenLimit: 1_000_000)) {
+            [load = service.load] _ in load.countToken(of: 0)
+        }
     }
 
     private func updateWeights(_ request: HTTPRequest) -> HTTPResponse {
@@ -95,16 +94,6 @@ final class EngineSurface {
         service.health.run(within: service.settings.healthTimeout) { [unavailable] isHealthy in
             responder.respond(isHealthy ? .text("") : unavailable)
         }
-    }
-
-    private func abort(_ request: HTTPRequest) -> HTTPResponse {
-        let body = try? JSONValue(parsing: request.body)
-        let isForAll = body?["abort_all"]?.boolValue ?? false
-        guard isForAll || body?["rid"]?.stringValue != nil else {
-            return .text("rid or abort_all is needed\n", status: .badRequest)
-        }
-        service.inference.abort(requestID: isForAll ? nil : body?["rid"]?.stringValue)
-        return .text("")
     }
 
     private func document(_ path: String) -> HTTPResponse? {

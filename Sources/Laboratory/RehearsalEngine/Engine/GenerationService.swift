@@ -87,9 +87,7 @@ struct GenerationService {
         _ reply: GenerationReply, _ sequence: ToySequence,
         _ onToken: @escaping (ToySequence) -> Void
     ) {
-        let run = inference.start(sequence, requestID: reply.requestID) { sequence in
-            if let sequence { onToken(sequence) } else { reply.fail("Request aborted.") }
-        }
+        let run = inference.start(sequence, onToken: onToken)
         reply.onEnd.append { inference.abort(run) }
     }
 

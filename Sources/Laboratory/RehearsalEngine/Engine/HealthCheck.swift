@@ -39,7 +39,7 @@ final class HealthCheck {
     private func schedule() {
         guard !load.isBusy else { return load.betweenPasses { [weak self] in self?.heardOutput() } }
         let sequence = ToySequence(prompt: "health", tokenLimit: 1)
-        _ = inference.start(sequence, requestID: "HEALTH_CHECK") { [weak self] _ in
+        _ = inference.start(sequence) { [weak self] _ in
             self?.children.detokenizer.pass { self?.heardOutput() }
         }
     }

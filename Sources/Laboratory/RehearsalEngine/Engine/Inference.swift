@@ -7,8 +7,7 @@ import EventLoop
 final class Inference {
     private struct Run {
         var sequence: ToySequence
-        let requestID: String
-        let onToken: (ToySequence?) -> Void
+        let onToken: (ToySequence) -> Void
         var nextToken: LoopTimer?
     }
 
@@ -26,25 +25,17 @@ final class Inference {
         self.settings = settings
     }
 
-    /// Starts a sequence and returns the number of the run. `onToken` gets the sequence after every token, or nil if it
-    /// was aborted.
+    /// Starts a sequence and returns the number of the run. `onToken` gets the sequence after every token.
     func start(
-        _ sequence: ToySequence, requestID: String, onToken: @escaping (ToySequence?) -> Void
+        _ sequence: ToySequence, onToken: @escaping (ToySequence) -> Void
     ) -> Int {
         lastRun += 1
-        runs[lastRun] = Run(sequence: sequence, requestID: requestID, onToken: onToken)
+        runs[lastRun] = Run(sequence: sequence, onToken: onToken)
         advance(lastRun)
         return lastRun
     }
 
-    func abort(_ run: Int) { runs.removeValue(forKey: run)?.onToken(nil) }
-
-    /// Aborts the runs of one request, or all runs if `requestID` is nil.
-    func abort(requestID: String?) {
-        for run in runs.keys.sorted() where requestID == nil || runs[run]?.requestID == requestID {
-            abort(run)
-        }
-    }
+    func abort(_ run: Int) { runs[run] = nil }
 
     private func advance(_ number: Int) {
         guard let work = runs[number]?.sequence.work(in: fabric.shape) else { return }

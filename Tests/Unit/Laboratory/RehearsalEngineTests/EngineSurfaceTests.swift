@@ -87,8 +87,8 @@ import Testing
         ("/generate", #"{"input_ids":[1,2,3],"sampling_params":{"max_new_tokens":1}}"#, 200),
         ("/v1/completions", #"{"prompt":7}"#, 400),
         ("/v1/chat/completions", #"{"messages":[]}"#, 400),
-        ("/nothing", "{}", 404), ("/flush_cache", "", 200), ("/abort_request", "{}", 400),
-        ("/abort_request", #"{"rid":"x"}"#, 200), ("/rehearsal/fault", "{}", 400),
+        ("/nothing", "{}", 404), ("/flush_cache", "", 200),
+        ("/rehearsal/fault", "{}", 400),
         ("/rehearsal/fault", #"{"fault":"crash-at-start"}"#, 409),
     ])
     func `each POST request gets the right status`(path: String, body: String, status: Int) throws {
@@ -117,20 +117,4 @@ import Testing
         #expect(deployment.get(host, 6688, "/nothing").status.code == 404)
     }
 
-    @Test func `an aborted request is answered with an error`() throws {
-        let deployment = try LiveDeployment(subnet: 64)
-        let slow = ["GLM_REHEARSAL_TOKEN_SECONDS": "0.5"]
-        let (host, _) = try Self.loneMixed(deployment, slow)
-        let client = try HTTPClient(deployment.loop)
-        var answer: HTTPResponse?
-        let body: JSONValue = ["text": "a", "rid": "r1", "sampling_params": ["max_new_tokens": 90]]
-        client.send(.json(.post, "http://\(host):6688/generate", body)) { answer = try? $0.get() }
-        // An abort has no effect before the first pass of the request.
-        deployment.wait("the answer") {
-            _ = deployment.post(host, 6688, "/abort_request", ["rid": "r1"])
-            return answer != nil
-        }
-        #expect(answer?.status.code == 500)
-        client.close()
-    }
 }
