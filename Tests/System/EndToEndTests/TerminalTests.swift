@@ -15,7 +15,7 @@ extension EndToEnd {
                 let urls = ["prefill-0", "decode-0"].compactMap { ready.group($0)?.url }
                 let socket = cluster.nodes[1].socket
                 let terminal = Terminal(
-                    columns: 80, rows: 25,
+                    columns: 80, rows: 24,
                     running: "\(Command.program) status --watch --socket \(socket)")
                 defer { terminal.close() }
                 let small = terminal.screen {

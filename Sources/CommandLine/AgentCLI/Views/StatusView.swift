@@ -21,20 +21,22 @@ struct StatusView {
     var text: String {
         // The summary already shows the first reason.
         let list = status.reasons.count > 1 ? reasons : []
-        return paragraphs(summary, list, table(of: status.groups), routers, members, notes, page)
+        return paragraphs(
+            summary(hasWeights: true), list, table(of: status.groups), routers, members, notes, page
+        )
     }
 
     /// The text for small terminals: one line per group, those with the most serious problems first, and then the
     /// details.
     var sortedText: String {
         // Lines that are cut here appear in full below.
-        let head = (summary + overview).map(cut)
+        let head = (summary(hasWeights: false) + overview).map(cut)
         return paragraphs(head, reasons, table(of: sortedGroups), routers, members, notes, page)
     }
 
     // MARK: - Parts
 
-    private var summary: [String] {
+    private func summary(hasWeights: Bool) -> [String] {
         let rows: [(String, String)] = [
             ("serving", serving),
             ("ready", ready),
@@ -46,7 +48,8 @@ struct StatusView {
             ("profile", profile),
             ("as of", age),
         ]
-        let weights = status.modelPath.map { [("weights", $0.printable)] } ?? []
+        let weights =
+            status.modelPath.flatMap { hasWeights ? [("weights", $0.printable)] : nil } ?? []
         let endpoint = status.endpoint.map { [("endpoint", $0.printable)] } ?? []
         let maintenance = status.maintenance.map { [("maintain", $0.text)] } ?? []
         return (rows + weights + endpoint + maintenance).map { "\($0.0.padded(to: 8))  \($0.1)" }
