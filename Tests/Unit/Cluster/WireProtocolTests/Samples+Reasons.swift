@@ -36,7 +36,7 @@ private let shardReasons: [(ShardReason?, String)] = [
     (
         .notAllowed(.unprotected("--api-key", on: node)),
         "the deployment removes or changes the `--api-key` that the file of n2 has. Keep it, "
-            + "or add `--api-key` to `allow.settings` in the files of all nodes"
+            + "or change `api_key_file` or the flag in the file and apply that file"
     ),
     (
         .untranslatable(.unknownValue(flag: "--a", value: "b", program: "p", known: ["c"])),
