@@ -50,6 +50,7 @@ struct ClusterChange {
         if let newest = found?.status.members.filter({ $0.state == .alive }).map(\.since).max(),
             case let rest = newest + Self.reportTime - currentWallTime(), rest > .zero
         {
+            given.console.complain("a node has just joined; waiting some seconds for its report")
             sleep(UInt32(min(rest, Self.reportTime).inSeconds) + 1)
             found = try invocation.control.agreedCluster()
         }
