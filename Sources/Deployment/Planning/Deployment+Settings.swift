@@ -68,11 +68,13 @@ extension Deployment {
         return written.count == fallbacks.count ? written : nil
     }
 
-    /// What differs from `old`. Another profile counts as one change.
+    /// What differs from `old`. Another profile counts as one change, and so does each of its overrides.
     public func changes(from old: Deployment) -> [SettingChange] {
         guard self != old else { return [] }
         let before = old.profile.scaled(to: counts)
-        let inProfile = profile.name == before.name ? profile.changes(from: before) : []
+        let inProfile =
+            profile.name == before.name
+            ? profile.changes(from: before) : profile.changes(from: published ?? profile)
         let inFallbacks = fallbacks.flatMap { new in
             let before = old.fallbacks.first { $0.name == new.name } ?? new
             // An override changes the fallbacks too. It is listed once.
@@ -87,13 +89,19 @@ extension Deployment {
             } + inFallbacks
         // With the same name, the entries have only another order.
         let whole = SettingChange(setting: "profile", old: old.profile.name, new: profile.name)
-        return (inProfile.isEmpty && profile != before ? [whole] : [])
+        return
+            (profile.name != before.name || inProfile.isEmpty && profile != before ? [whole] : [])
             + changes.map { change in
                 let name = change.path.last ?? ""
                 return SettingChange(
                     setting: change.path.joined(separator: "."),
                     old: change.old?.masked(name).line, new: change.new?.masked(name).line)
             }
+    }
+
+    /// The published profile with the name, the groups and the entry of this deployment.
+    private var published: Profile? {
+        (try? ProfileCatalog.profile(named: profile.name)).map { withEntry($0).scaled(to: counts) }
     }
 
     private var counts: [Role: Int] {
