@@ -41,7 +41,10 @@ struct ServiceJudge: NodePart {
         guard answers != .unknown else { return nil }
         guard answers == .yes else { return Service(.notServing, because: cause(of: .notServing)) }
         guard missing.isEmpty else { return Service(.reduced, because: cause(of: .reduced)) }
-        if state.isFallback { return Service(.reduced, because: .fallback) }
+        // The plan of a fallback stays for a moment after the next revision has come.
+        let isEnding =
+            state.plan?.revision != state.revision && state.service.current?.cause == .fallback
+        if state.isFallback || isEnding { return Service(.reduced, because: .fallback) }
         let isKnown = capacity.allSatisfy { !$0.role.isEngine || $0.serving == $0.wanted }
         return isKnown ? Service(.full) : nil
     }
