@@ -248,7 +248,9 @@ struct ClusterChange {
         }
         let removed = leaving.map {
             "\($0.node) leaves the cluster"
-                + (gone.contains($0.node) ? "" : ", and glm-agent is removed there")
+                + (gone.contains($0.node)
+                    ? ". It does not answer, so it keeps its keys until: glm-agent uninstall --nodes \($0.node)"
+                    : ", and glm-agent is removed there")
         }
         let settings = target.changes(from: old).map {
             "\($0.setting): \($0.old ?? "nothing") -> \($0.new ?? "nothing")".printable
