@@ -5,6 +5,7 @@ import json
 import os
 import re
 import signal
+import time
 
 from lab import Client, run, wait_for
 from lab.client import Question, chat
@@ -193,6 +194,11 @@ class Nodes(Cluster):
             self.assertEqual(self.nodes[leaving - 1].sh(TRACES), "")
             self.apply(says=["nothing to change"])
         self.assertEqual([note for note in self.status()["notes"] if "its file" in note["text"]], [])
+        self.network.link(self.nodes.index(dead) + 1, "down")
+        wait_for("the loss", lambda: any(member["state"] == "dead" for member in self.members()))
+        file = self.read("agent.yaml")
+        self.glm("apply", self.write("less.yaml", file.replace(self.entry(self.nodes.index(dead) + 1), "")), "--dry-run",
+                 says=[f"uninstall --nodes {dead.name}"])
         self.glm("members", "revoke", dead.name)
         self.apply(code=2, says=[f"{dead.name} is revoked"])
 
@@ -269,6 +275,7 @@ class DeadNode(Cluster):
         self.apply(code=3, says=["left out: node-4", "the groups start when enough nodes answer"])
         self.network.link(4, "up")
         self.apply()
+        self.check_watch_leaves_dead_node()
         self.network.link(1, "down")
         wait_for("the fallback", lambda: (status := self.nodes[1].status())["service"]["cause"] == "fallback" and status["ready"])
         self.write("api-key", "a-new-key-for-clients\n")
@@ -285,6 +292,19 @@ class DeadNode(Cluster):
         self.apply(code=1, says=["have lost their files", "`glm-agent uninstall` first"])
         self.glm("uninstall", "-y")
         self.assertEqual(self.everywhere(TRACES), [""] * 4)
+
+    def check_watch_leaves_dead_node(self):
+        with self.start("status", "--watch") as watch:
+            asked = (found[1] for line in watch.stdout if (found := re.search(r"asked node-(\d)", line)))
+            first = next(asked)
+            self.network.link(int(first), "down")
+            started = time.monotonic()
+            next(node for node in asked if node != first)
+            self.assertLess(time.monotonic() - started, 30)
+            os.killpg(watch.pid, signal.SIGKILL)
+        self.network.link(int(first), "up")
+        wait_for("the return", lambda: all(member["state"] == "alive" for member in self.nodes[1].status()["members"]))
+        self.apply()
 
 
 if __name__ == "__main__":

@@ -38,6 +38,8 @@ final class ControlRelay {
 
     private let findNode: () throws -> RemoteNode
     private var link: Link?
+    /// Whether the link has not given a reply yet.
+    private var isNew = true
 
     init(findNode: @escaping () throws -> RemoteNode) { self.findNode = findNode }
     deinit { disconnect() }
@@ -56,7 +58,8 @@ final class ControlRelay {
             var (lines, bytes) = (
                 LineBuffer(limitBytes: 64 << 20), [UInt8](repeating: 0, count: 1 << 16)
             )
-            while case let count = read(link.descriptor, &bytes, bytes.count),
+            while hasReply(on: link, to: request),
+                case let count = read(link.descriptor, &bytes, bytes.count),
                 count > 0 || count < 0 && errno == EINTR
             {
                 for line in lines.append(bytes.prefix(max(count, 0))) {
@@ -81,6 +84,18 @@ final class ControlRelay {
         }
     }
 
+    /// ssh needs a minute to notice a dead host. A living relay answers within the timeout of the request.
+    private func hasReply(on link: Link, to request: ControlRequest) -> Bool {
+        guard let seconds = request.timeoutSeconds else { return true }
+        var input = pollfd(fd: link.descriptor, events: Int16(POLLIN), revents: 0)
+        // The first request also waits for the login.
+        let milliseconds = Int32(clamping: Int(seconds + (isNew ? 30 : 1)) * 1000)
+        var result: Int32
+        repeat { result = poll(&input, 1, milliseconds) } while result < 0 && errno == EINTR
+        isNew = isNew && result <= 0
+        return result > 0
+    }
+
     private func connected() throws -> Link {
         // Between two requests, only the end of the connection can be read.
         var idle = pollfd(fd: link?.descriptor ?? -1, events: Int16(POLLIN), revents: 0)
@@ -100,7 +115,7 @@ final class ControlRelay {
             descriptors: [.inherit(ends[1]), .inherit(ends[1]), .null])
         let new = Link(
             node: node, ssh: try ChildProcess(node.loop, ssh) { _ in }, descriptor: ends[0])
-        link = new
+        (link, isNew) = (new, true)
         return new
     }
 
