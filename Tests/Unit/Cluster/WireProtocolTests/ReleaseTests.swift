@@ -1,4 +1,4 @@
-// Tests what an agent does with the messages of earlier releases. Tests/System/Releases/releases.py records them.
+// Tests what an agent does with the messages of each release. Tests/System/Releases/releases.py records them.
 
 import Base
 import CBOR
@@ -6,15 +6,40 @@ import Testing
 import WireProtocol
 
 @Suite struct ReleaseTests {
+    @Test(arguments: ["2.0.0"])
+    func `each message of a release is read, and is written so that the release reads the same`(
+        release: String
+    ) throws {
+        for (vector, bytes) in try messages(of: release) {
+            let reader = try #require(Sample.all.first { $0.rule == vector.rule })
+            #expect(throws: Never.self, "\(vector.name)") {
+                let written = try CBORValue(decoding: reader.read(bytes).bytes)
+                #expect(extends(written, try CBORValue(decoding: bytes)), "\(vector.name)")
+            }
+        }
+    }
+
     @Test func `no kind of frame of version 1 is read`() throws {
-        let vectors = try VectorFile(release: "1.0.0").vectors()
+        for (vector, bytes) in try messages(of: "1.0.0") {
+            #expect(throws: (any Error).self, "\(vector.name)") { try WireMessage(frame: bytes) }
+        }
+    }
+
+    private func messages(of release: String) throws -> [(VectorFile.Vector, [UInt8])] {
+        let vectors = try VectorFile(release: release).vectors()
         #expect(!vectors.isEmpty)
-        for vector in vectors {
+        return try vectors.map { vector in
             let digits = Array(vector.hex)
             let bytes = try stride(from: 0, to: digits.count, by: 2).map {
                 try #require(UInt8(String(digits[$0...$0 + 1]), radix: 16))
             }
-            #expect(throws: (any Error).self, "\(vector.name)") { try WireMessage(frame: bytes) }
+            return (vector, bytes)
         }
+    }
+
+    /// Whether `new` is `old` with nothing but more elements at the end of its arrays.
+    private func extends(_ new: CBORValue, _ old: CBORValue) -> Bool {
+        guard case .array(let more) = new, case .array(let fewer) = old else { return new == old }
+        return more.count >= fewer.count && zip(more, fewer).allSatisfy { extends($0, $1) }
     }
 }
