@@ -47,7 +47,8 @@ extension ClusterSimulation {
     private mutating func simulatePeriod(
         _ period: Duration, using generator: inout SeededGenerator
     ) {
-        invariants.excusesNothingMore()
+        // An order that waits for consent may still be carried out.
+        if !restsAsOrdered { invariants.excusesNothingMore() }
         let end = now + period
         configuration.faultPeriod = period - min(Self.quietEnd, period / 2)
         drawFaults(using: &generator)
@@ -55,7 +56,9 @@ extension ClusterSimulation {
         let launches = counters["launches"]
         advance(to: max(end, faultsBegin + configuration.faultPeriod + Self.repairTime))
         // A probe may still be running.
-        let isWhole = advance(upTo: ClusterSimulation.probeLimit * 2) { $0.hasConverged }
+        let isWhole = advance(upTo: ClusterSimulation.probeLimit * 2) {
+            $0.hasConverged || $0.restsAsOrdered
+        }
         if counters["launches"] != launches || !isWhole {
             invariants.broken("the cluster was quiet and did not stay as it was: \(missing)")
         }
