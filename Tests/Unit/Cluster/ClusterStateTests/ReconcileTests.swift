@@ -69,7 +69,7 @@ private let careful = Strategy(mayInterrupt: false)
                     else { continue }
                     var faulty = step
                     faulty.inject(Fault.all(on: node)[number])
-                    faulty.run(for: Client.bound(in: faulty) + .seconds(1800))
+                    faulty.run(for: faulty.client.convergenceTime(in: faulty) + .seconds(3700))
                     guard check(faulty, name) else { return }
                 }
             }
@@ -91,7 +91,7 @@ private let careful = Strategy(mayInterrupt: false)
         world.run(for: .seconds(7200))
         check(world)
         let hasNodes =
-            world.client.soundNodes(in: world) >= world.client.wanted?.profile.leastNodes ?? 0
+            world.client.healthyNodes(in: world) >= world.client.wanted?.profile.leastNodes ?? 0
         #expect(world.loads - loads == preview.loads, "\(world.story)")
         for engine in world.engines.values where engine.role.isEngine && hasNodes {
             #expect(world.client.wanted?.runsTheSame(engine.assignment) ?? false, "\(world.story)")
@@ -228,7 +228,7 @@ private let careful = Strategy(mayInterrupt: false)
         )
         world.inject(.hang(old.nodes[0]))
         world.run(for: .seconds(40))
-        world.engines[old.id]?.hangsSince = nil
+        world.engines[old.id]?.hang = nil
         world.run(for: .seconds(40))
         #expect(
             world.client.servingGroups(of: .prefill, in: world) == 4 && world.loads == loads,

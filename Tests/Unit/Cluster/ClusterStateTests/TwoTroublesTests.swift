@@ -131,7 +131,7 @@ import Testing
             world.inject(.defect(NodeID(node), defect))
             world.run(for: .seconds(900))
         }
-        world.run(for: Client.bound(in: world) + .seconds(7200))
+        world.run(for: .seconds(86_400))
         expectService(world)
     }
 }

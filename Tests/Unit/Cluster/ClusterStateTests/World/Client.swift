@@ -1,5 +1,5 @@
-// The judge of the world. It knows the processes, the faults and the orders that were given. It reads nothing of the agreed
-// state, so no reason of the product can excuse anything.
+// The judge of the world. It checks three promises: no harm, it converges, and it tells the truth. It knows the processes, the
+// faults and the orders, and nothing of the rules. Excuse.swift lists all that it accepts beyond the promises.
 
 import Base
 import ClusterState
@@ -15,48 +15,95 @@ struct Client {
     var wanted: Deployment?
     private(set) var drained: Set<NodeID> = []
     /// The time of the last fault, repair or order.
-    var lastChange = Duration.zero
+    private(set) var lastChange = Duration.zero
     /// Whether an order has accepted an interruption of the service.
     var acceptsInterruption = false
+    private(set) var hasRefusedInterruption = false
+    private(set) var hadFaultSinceOrder = false
+    /// The whole time without right answers.
+    private(set) var harm = Duration.zero
 
-    /// Whether the wanted profile has ever lacked nodes or storage, or a node has had a defect.
-    private var hadTrouble = false
-
-    /// Whether the wanted deployment has not given any right answer yet. Its tests then restart nothing.
-    private var isUntried = false
-    /// Since when it gives right answers. A test shows that only after its own time.
-    private var rightSince: Duration?
-    private var lastOutage = Duration.zero
-    /// When a defect will end the newest engine of a group, if no sound node was free at its launch.
-    private var forcedDeaths: [GroupName: Duration] = [:]
+    /// The time without right answers since `lastChange`, while enough nodes were healthy.
+    private var needlessHarm = Duration.zero
+    private var judgedAt = Duration.zero
+    private var couldServe = true
+    private var orderedAt: Duration?
+    private var isOrderBad = false
+    /// The engines that an operator wants restarted.
+    private var restarted: [InstanceID] = []
+    /// When a defect or missing storage last made engines fail, and when nodes were last missing.
+    private var failedAt: Duration?
+    private var lackedNodesAt: Duration?
     private var harmfulSince: [InstanceID: Duration] = [:]
-
-    /// Only an operator ends a fallback, so it must not begin without need.
-    mutating func started(_ engine: World.Engine, in world: World) {
-        let used = world.engines.values.filter { $0.role.isEngine && $0.goneAt == nil }
-            .flatMap(\.assignment.nodes)
-        let hasSpare = world.nodes.map(\.node).contains {
-            isSound($0, in: world) && !(used + engine.assignment.nodes).contains($0)
-        }
-        if engine.role.isEngine {
-            forcedDeaths[engine.assignment.name] = hasSpare ? nil : engine.death?.time
-        }
-        if engine.role.isEngine, wanted?.profile.role(engine.role) == nil, !hadTrouble {
-            complain("a fallback begins, although the wanted profile has always had its nodes")
-        }
-    }
+    private var untoldSince: Duration?
 
     mutating func complain(_ text: String) { complaint = complaint ?? text }
 
-    mutating func heard(_ order: Order, at now: Duration) {
+    // MARK: - What happens
+
+    mutating func noteChange(at now: Duration, isFault: Bool = false) {
         lastChange = now
+        needlessHarm = .zero
+        judgedAt = now
+        if isFault { hadFaultSinceOrder = true }
+    }
+
+    mutating func heard(_ order: Order, in world: World) {
+        if world.now - lastChange > convergenceTime(in: world) {
+            hadFaultSinceOrder = !world.defects.isEmpty
+        }
+        noteChange(at: world.now)
+        orderedAt = world.now
+        var strategy = Strategy()
         switch order {
-        case .apply(let new, _) where new.canServe: (wanted, isUntried) = (new, true)
-        case .cordon(let node, _, _): drained.insert(node)
+        case .apply(let new, let given):
+            strategy = given
+            isOrderBad = !new.canServe
+            if new.canServe { wanted = new }
+        case .restart(let group, let given):
+            strategy = given
+            restarted += world.engines.keys.filter { $0.group == group }
+        case .cordon(let node, _, let given):
+            strategy = given
+            drained.insert(node)
         case .uncordon(let node): drained.remove(node)
         default: break
         }
+        if !strategy.mayInterrupt { hasRefusedInterruption = true }
     }
+
+    mutating func heardRollback(to restored: Deployment, in world: World) {
+        if !isOrderBad, !world.excuses(.faultHitChange) { complain("a good change is rolled back") }
+        if !restored.canServe { complain("a rollback restores a deployment that cannot serve") }
+        if restored.profile.name == wanted?.profile.name { wanted = restored }
+        orderedAt = world.now
+    }
+
+    func isOfFallback(_ engine: World.Engine) -> Bool {
+        engine.role.isEngine && engine.deployment.profile.name != wanted?.profile.name
+    }
+
+    mutating func started(_ engine: World.Engine, in world: World) {
+        guard isOfFallback(engine), !isRecent(failedAt, world), !isRecent(lackedNodesAt, world)
+        else { return }
+        complain("a fallback loads, although the wanted profile has its nodes")
+    }
+
+    /// A healthy load may end only for an order, for another profile, for a role without nodes, or with its transfer store.
+    mutating func stopped(_ id: InstanceID, in world: World) {
+        guard let engine = world.engines[id], engine.role.isEngine, engine.death == nil,
+            engine.loadedAt > world.now,
+            engine.deployment == world.state.deployment, world.memfabric != "1.0.8",
+            world.absences.isEmpty, drained.isEmpty, !isRecent(orderedAt, world)
+        else { return }
+        complain("a healthy load of \(id.group) is ended")
+    }
+
+    private func isRecent(_ time: Duration?, _ world: World) -> Bool {
+        time.map { world.now - $0 < world.load * 100 } ?? false
+    }
+
+    // MARK: - What a client gets
 
     /// The prefill and decode engines that a router sends requests through together.
     func pairs(in world: World) -> [(prefill: InstanceID, decode: InstanceID)] {
@@ -79,19 +126,57 @@ struct Client {
 
     mutating func judge(_ world: World, isCausedByCluster: Bool) {
         let (pairs, wasServed) = (pairs(in: world), isServed)
+        if !wasServed { harm += world.now - judgedAt }
+        if !wasServed, couldServe { needlessHarm += world.now - judgedAt }
+        judgedAt = world.now
         isServed =
             pairs.contains(where: world.transfers)
             || workers(in: world).joined().contains { $0.group.role == .mixed && world.works($0) }
+        guard world.isRepaired, let wanted else { return }
+        let (healthy, hasStorage) = (healthyNodes(in: world), world.now >= world.storageReturns)
+        couldServe =
+            hasStorage && wanted.profiles.contains { $0.leastNodes <= healthy }
+            && !world.excuses(.agentIsAway)
+        if !hasStorage || !world.defects.isEmpty { failedAt = world.now }
+        if healthy < wanted.profile.leastNodes { lackedNodesAt = world.now }
+
+        judge(pairs, world)
         judgeEjections(world)
-        let engines = world.engines.filter { $0.value.role.isEngine && world.answers($0.key) }
-        let isRight =
-            isServed && isUntried
-            && engines.values.allSatisfy { wanted?.runsTheSame($0.assignment) ?? false }
-        rightSince = isRight ? rightSince ?? world.now : nil
-        if let rightSince, world.now - rightSince >= Leader.testTime { isUntried = false }
-        hadTrouble =
-            hadTrouble || !world.defects.isEmpty || world.storageReturns > .zero
-            || soundNodes(in: world) < wanted?.profile.leastNodes ?? 0
+        if wasServed, !isServed, isCausedByCluster,
+            !world.excuses(.interruptionIsAccepted, .faultIsTooNew, .fallbackEnds, .agentIsAway)
+        {
+            complain("the cluster has interrupted the service, and no order allows that")
+        }
+        if needlessHarm > allowedHarm(in: world) {
+            complain(
+                "healthy nodes suffice, and the client had no answer for \(Int(needlessHarm.inSeconds)) s"
+            )
+        }
+        if world.now >= max(lastChange, world.storageReturns) + convergenceTime(in: world),
+            let lack = lack(of: wanted, in: world)
+        {
+            complain("the cluster does not converge: \(lack)")
+        }
+    }
+
+    // MARK: - No harm
+
+    /// The repair may need two loads, because one may be under way in vain. The return from a fallback costs one more. A bad
+    /// change costs two, and its rollback one.
+    private func allowedHarm(in world: World) -> Duration {
+        let attempt = world.load * 1.25 + .seconds(120)
+        let hasFallback = wanted?.fallbacks.isEmpty == false
+        var allowed = attempt * (hasFallback ? 3 : 2)
+        if isRecent(orderedAt, world) || isOrderBad { allowed += attempt * (isOrderBad ? 3 : 1) }
+        if failedAt != nil { allowed += Timing().backoffLimit }
+        guard world.excuses(.defectIsHidden) else { return allowed }
+        let search = attempt * (6 * world.defects.count * world.defects.count)
+        return allowed + search + (hasFallback ? (world.now - lastChange) / 10 : .zero)
+    }
+
+    private mutating func judge(
+        _ pairs: [(prefill: InstanceID, decode: InstanceID)], _ world: World
+    ) {
         for (prefill, decode) in pairs {
             if world.engines[prefill]?.deployment.modelPath
                 != world.engines[decode]?.deployment.modelPath
@@ -105,39 +190,14 @@ struct Client {
                 complain("\(prefill.group) meets more decode ranks than MemFabric can")
             }
         }
-        // A decision cannot know of a fault that is too new, or that comes before the routers have followed it.
-        func isNew(_ time: Duration?, noticedAfter delay: Duration) -> Bool {
-            time.map { (.zero...delay + World.routerDelay).contains(world.now - $0) } ?? false
-        }
-        let isRace = world.engines.values.contains {
-            isNew($0.death?.time, noticedAfter: Leader.noticeTime)
-                || isNew($0.hangsSince, noticedAfter: Leader.testTime * 2)
-        }
-        if wasServed, !isServed, isCausedByCluster, !acceptsInterruption, !isRace {
-            complain("the cluster has interrupted the service, and no order allows that")
-        }
-        if wasServed != isServed {
-            // A suspicion expires, so a node that is still defective may get an engine again if no other is free.
-            if wasServed, forcedDeaths.values.contains(world.now),
-                world.now - lastOutage > FailureSeries.memory
-            {
-                lastChange = world.now
-            }
-            lastOutage = world.now
-        }
-        if !isServed, let deadline = deadline(in: world), world.now >= deadline {
-            complain(
-                "sound nodes suffice, and the client has no answer \(Int((world.now - lastChange).inSeconds)) s after the last change"
-            )
-        }
     }
 
-    /// A router must not keep a bad engine beside a good one of its role. The world looks only every ten seconds.
+    /// A router must not keep a bad engine beside a good one of its role.
     private mutating func judgeEjections(_ world: World) {
         let workers = Set(workers(in: world).joined())
         func isGood(_ id: InstanceID) -> Bool { world.works(id) && !world.has(.slow, id) }
         let harmful = workers.filter { bad in
-            isServed && !isGood(bad)
+            isServed && !isGood(bad) && !world.excuses(.agentIsAway)
                 && workers.contains {
                     $0.group.role == bad.group.role && $0.group != bad.group && isGood($0)
                 }
@@ -149,12 +209,12 @@ struct Client {
         }
     }
 
-    func soundNodes(in world: World) -> Int {
-        world.nodes.count { isSound($0.node, in: world) }
+    func healthyNodes(in world: World) -> Int {
+        world.nodes.count { isHealthy($0.node, in: world) }
     }
 
-    private func isSound(_ node: NodeID, in world: World) -> Bool {
-        world.downSince[node] == nil && world.defects[node] == nil && !drained.contains(node)
+    private func isHealthy(_ node: NodeID, in world: World) -> Bool {
+        world.absences[node] == nil && world.defects[node] == nil && !drained.contains(node)
     }
 
     /// The groups of a role to which a router sends requests.
@@ -162,24 +222,55 @@ struct Client {
         Set(workers(in: world).joined().map(\.group)).count { $0.role == role }
     }
 
-    /// From when on every request must be answered. Nil if the sound nodes do not suffice.
-    func deadline(in world: World) -> Duration? {
-        let sound = soundNodes(in: world)
-        if isUntried, world.engines.keys.contains(where: { world.answers($0) && !world.works($0) })
-        {
-            return nil
-        }
-        guard let wanted, wanted.profiles.contains(where: { $0.leastNodes <= sound }) else {
-            return nil
-        }
-        return max(lastChange, world.storageReturns) + Self.bound(in: world)
+    // MARK: - It converges
+
+    /// A fallback may wait for ten loads, and eight times as long after failed returns. Then each group may load twice.
+    func convergenceTime(in world: World) -> Duration {
+        let waits =
+            wanted?.fallbacks.isEmpty == false ? (failedAt == nil && world.faults < 2 ? 10 : 80) : 0
+        return (world.load + .seconds(60)) * (waits + 12) + .seconds(4000)
     }
 
-    /// Without a defect, a pause and two loads must do: a load may be under way in vain. A defect shows only by failures, and
-    /// its logs may blame the wrong node, so each costs some attempts.
-    static func bound(in world: World) -> Duration {
-        let attempt = world.load + Timing().backoffLimit
-        return attempt + world.load + .seconds(300) + attempt * (6 * world.defects.count)
+    /// What keeps the cluster from being whole.
+    private func lack(of wanted: Deployment, in world: World) -> String? {
+        let healthy = healthyNodes(in: world)
+        guard healthy >= wanted.profile.leastNodes,
+            !world.excuses(.defectIsHidden, .orderLacksConsent, .agentIsAway)
+        else { return nil }
+        guard isServed else { return "the client has no answer" }
+        for (id, engine) in world.engines.sorted(by: { $0.key < $1.key }) where engine.role.isEngine
+        {
+            guard wanted.runsTheSame(engine.assignment), world.works(id) else {
+                return "\(id.group) does not serve the wanted deployment"
+            }
+            let isOrderedAway =
+                restarted.contains(id) || !drained.isDisjoint(with: engine.assignment.nodes)
+            if isOrderedAway, !world.excuses(.faultHitChange) {
+                return "the order for \(id.group) has not ended"
+            }
+        }
+        let roles = wanted.profile.roles
+        let free =
+            healthy - roles.map { $0.nodes * servingGroups(of: $0.role, in: world) }.reduce(0, +)
+        if let role = roles.first(where: {
+            servingGroups(of: $0.role, in: world) < $0.groups && $0.nodes <= free
+        }) {
+            return "one more \(role.role) group would fit"
+        }
+        return world.state.deployment == wanted ? nil : "a bad change is still in force"
+    }
+
+    // MARK: - It tells the truth
+
+    /// `told` are the engines of which the leader says that they serve.
+    mutating func judgeClaim(_ told: [InstanceID], in world: World) {
+        let roles = Set(told.map(\.group.role))
+        let saysServing = roles.contains(.mixed) || roles.isSuperset(of: [.prefill, .decode])
+        let isUntrue = saysServing && Set(told.filter(world.works).map(\.group.role)) != roles
+        untoldSince = isUntrue && !world.excuses(.agentIsAway) ? untoldSince ?? world.now : nil
+        if let untoldSince, world.now - max(untoldSince, lastChange) > Leader.findingTime * 2 {
+            complain("the leader says that the cluster serves, and no answer is right")
+        }
     }
 }
 
@@ -193,6 +284,6 @@ extension Deployment {
         modelPath != World.missingPath
             && !(profile.router?.arguments.contains(World.badArgument) ?? false)
             && !profile.roles.flatMap(\.environment).contains(
-                where: [World.badVariable, World.nonsenseVariable].contains)
+                where: [World.badVariable, World.nonsenseVariable, World.crashVariable].contains)
     }
 }

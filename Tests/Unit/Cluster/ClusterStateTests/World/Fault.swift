@@ -48,9 +48,11 @@ struct Layout: Sendable, CustomStringConvertible {
 enum Change: String, CaseIterable, Sendable {
     case nothing, weights, firstRole, lastRole, brokenRole, brokenRouter, missingWeights,
         fewerGroups, restartFirst, restartLast,
-        drainFirst, drainLast
+        drainFirst, drainLast, wrongAnswers, crashesLater
 
-    var canServe: Bool { ![.brokenRole, .brokenRouter, .missingWeights].contains(self) }
+    var canServe: Bool {
+        ![.brokenRole, .brokenRouter, .missingWeights, .wrongAnswers, .crashesLater].contains(self)
+    }
 
     /// The order for this world. It interrupts the service only if `strategy` says so.
     func order(in world: World, _ strategy: Strategy) -> Order? {
@@ -71,6 +73,8 @@ enum Change: String, CaseIterable, Sendable {
         case .firstRole: change(0)
         case .lastRole: change(lastRole)
         case .brokenRole: new.profile.roles[lastRole].environment.append(World.badVariable)
+        case .wrongAnswers: new.profile.roles[lastRole].environment.append(World.nonsenseVariable)
+        case .crashesLater: new.profile.roles[lastRole].environment.append(World.crashVariable)
         case .brokenRouter: new.profile.router?.arguments.append(World.badArgument)
         case .missingWeights: new.modelPath = World.missingPath
         case .fewerGroups:
@@ -91,6 +95,9 @@ enum Fault: Hashable, Sendable {
     case storageAway(for: Duration)
     case kill(NodeID), killRouter(NodeID), hang(NodeID)
     case lose(NodeID, for: Duration)
+    /// These end no process, and pass by themselves.
+    case unplug(NodeID, for: Duration), stall(NodeID, for: Duration), stopAgent(
+        NodeID, for: Duration)
     /// The engine on that node ends, and the node has the defect from then on.
     case defect(NodeID, World.Defect)
 
@@ -99,6 +106,7 @@ enum Fault: Hashable, Sendable {
             .crashes(after: .seconds(40)), .crashes(after: .seconds(330)),
             .failsLoads(isBlamed: true),
             .failsLoads(isBlamed: false), .badDie, .otherDriver, .cutOff, .nonsense, .slow,
+            .hungDriver,
         ]
         return [
             .newLeader, .powerCut, .storageAway(for: .seconds(60)),
@@ -108,7 +116,17 @@ enum Fault: Hashable, Sendable {
                 .kill(node), .killRouter(node), .hang(node), .lose(node, for: .seconds(200)),
                 .lose(node, for: .forever),
             ]
-            + defects.map { .defect(node, $0) }
+            + defects.map { .defect(node, $0) } + passing(on: node) + [
+                .unplug(node, for: .seconds(600))
+            ]
+    }
+
+    /// The faults after which all would serve again soon if nobody repaired anything.
+    static func passing(on node: NodeID) -> [Fault] {
+        [
+            .unplug(node, for: .seconds(80)), .stall(node, for: .seconds(70)),
+            .stopAgent(node, for: .seconds(120)),
+        ]
     }
 
 }
@@ -116,7 +134,8 @@ enum Fault: Hashable, Sendable {
 extension World {
     mutating func inject(_ fault: Fault) {
         note("FAULT \(fault)")
-        client.lastChange = now
+        client.noteChange(at: now, isFault: true)
+        faults += 1
         switch fault {
         case .newLeader: leader = Leader(since: now)
         case .powerCut:
@@ -130,17 +149,17 @@ extension World {
                 kill(on: last.nodes[0], \.isEngine)
             }
         case .kill(let node): kill(on: node, \.isEngine)
-        case .hang(let node):
-            for (id, engine) in engines
-            where engine.role.isEngine && engine.assignment.nodes.contains(node) && answers(id) {
-                let time = now
-                engines[id]?.hangsSince = time
-            }
+        case .hang(let node): hang(on: node, for: .forever)
+        case .stall(let node, let time): hang(on: node, for: time)
+        case .unplug(let node, let time):
+            hang(on: node, for: time + Self.recoveryTime)
+            takeAway(node, .unplugged, for: time)
+        case .stopAgent(let node, let time): takeAway(node, .agentDown, for: time)
         case .killRouter(let node): kill(on: node) { $0 == .router }
         case .lose(let node, let time):
-            downSince[node] = downSince[node] ?? now
+            takeAway(node, .poweredOff, for: time)
             kill(on: node) { _ in true }
-            if time < .forever { later(time) { $0.mend(node, keepingDefect: true) } }
+            unkillable.removeAll { $0.node == node }
         case .defect(let node, let defect):
             defects[node] = defect
             kill(on: node, \.isEngine)
@@ -148,10 +167,29 @@ extension World {
         judge(isCausedByCluster: false)
     }
 
+    private mutating func takeAway(_ node: NodeID, _ kind: Absence.Kind, for time: Duration) {
+        guard absences[node] == nil || kind == .poweredOff else { return }
+        absences[node] = Absence(
+            kind: kind, time: (absences[node]?.time.lowerBound ?? now)..<now + time)
+        if time < .forever { later(time) { $0.mend(node, keepingDefect: true) } }
+    }
+
+    private mutating func hang(on node: NodeID, for time: Duration) {
+        for (id, engine) in engines
+        where engine.role.isEngine && engine.assignment.nodes.contains(node) && answers(id) {
+            let hang = now..<now + time
+            engines[id]?.hang = hang
+        }
+    }
+
     mutating func mend(_ node: NodeID, keepingDefect: Bool = false) {
         note("MENDED \(node)")
-        (downSince[node], client.lastChange) = (nil, now)
+        judge(isCausedByCluster: false)
+        absences[node] = nil
+        client.noteChange(at: now)
+        updateRouters()
         guard !keepingDefect, defects.removeValue(forKey: node) != nil else { return }
+        unkillable.removeAll { $0.node == node }
         // An engine that has started there may still meet the defect.
         kill(on: node, if: { $0.death != nil }, \.isEngine)
     }
@@ -165,6 +203,8 @@ extension World {
         {
             let death = (now, node)
             engines[id]?.death = death
+            let isOff = absences[node]?.kind == .poweredOff
+            engines[id]?.hasLostPower = isOff
         }
     }
 }

@@ -1,4 +1,5 @@
-// What a leader would see of the world, with the delays of the real probes.
+// What a leader would see of the world, with the delays of the real probes. The verdicts are those of the program:
+// `GroupMachine` judges the reports, and `Canary` and `Verdicts` judge the test requests.
 
 import Base
 import ClusterState
@@ -9,9 +10,9 @@ import Profiles
 import Supervision
 
 struct Leader {
-    /// How long the end of a process or of a node goes unnoticed, and how long a test request takes.
+    /// How long the end of a process or of a node goes unnoticed, and how long the tests need to show a hang.
     static let noticeTime = Duration.seconds(2)
-    static let testTime = Duration.seconds(10)
+    static let findingTime = Duration.seconds(25)
 
     private let since: Duration
     /// Since when each fact has held, by its name.
@@ -19,39 +20,43 @@ struct Leader {
     private var former: [String: Duration] = [:]
     /// Whether the launch gate repeats an examination.
     private(set) var isExamining = false
-    /// Whether the result of test requests may change soon.
-    private(set) var isTesting = false
+    /// The real leader looks every two seconds. Here it looks only when a change is possible.
+    private(set) var nextLook: Duration?
+    private var machines: [InstanceID: GroupMachine] = [:]
+    private var tester = Tester()
 
     /// A new leader remembers nothing.
     init(since: Duration = .zero) { self.since = since }
 
     mutating func observe(_ world: World) -> Observations {
-        (former, facts, isExamining, isTesting) = (facts, [:], false, false)
+        (former, facts, isExamining, nextLook) = (facts, [:], false, nil)
         var seen = Observations(members: world.nodes)
         seen.leadsFor = world.now - since
         seen.hasSurvivor = world.engines.contains {
             $0.value.role.isEngine && $0.value.loadedAt < since && world.answers($0.key)
         }
-        for (node, down) in world.downSince where world.now >= down + Self.noticeTime {
-            seen.absences[node] = Absence(for: world.now - down - Self.noticeTime)
+        for (node, absence) in world.absences {
+            let noticedAt = max(absence.time.lowerBound + Self.noticeTime, since)
+            guard noticedAt <= world.now else { continue }
+            seen.absences[node] = Absence(
+                for: world.now - noticedAt, hostAnswers: absence.kind == .agentDown)
         }
-        for instance in world.state.instances {
-            var facts = facts(of: instance, world, seen)
-            if instance.role.isEngine, instance.hasServed, instance.stage != .withdrawn,
-                facts.answers == .yes
-            {
-                facts.health = health(of: instance, world)
+        let views = world.state.running.map { ($0, view(of: $0, world, seen)) }
+        tester.test(views, in: world)
+        if tester.isInDoubt { look(at: world.now + Tester.interval) }
+        seen.rightAnswers = tester.canary.rightAnswers
+        machines = machines.filter { id, _ in views.contains { $0.0.id == id } }
+        for (instance, view) in views {
+            seen.instances[instance.id] = facts(of: instance, view, world)
+        }
+        let remains = remains(world, seen)
+        for old in world.state.retired where !old.isRunning {
+            seen.instances[old.id, default: InstanceFacts()].isGone = !remains.contains {
+                $0.shard.id == old.id
             }
-            if let finding = facts.health.finding {
-                (facts.answers, facts.healthyFor) = (finding.isSlow ? .yes : .no, nil)
-            }
-            if case .sound = facts.health {
-                seen.rightAnswers[instance.revision] = TestQuestion.all.map(\.knownAnswer)
-            }
-            seen.instances[instance.id] = facts
         }
         for name in (world.state.groups.map(\.name) + (world.state.plan?.names ?? [])).uniqued {
-            seen.groups[name] = facts(of: name, world)
+            seen.groups[name] = facts(of: name, remains, world)
         }
         return seen
     }
@@ -61,104 +66,112 @@ struct Leader {
         return world.now - (former[fact] ?? world.now)
     }
 
+    private mutating func look(at time: Duration) { nextLook = min(nextLook ?? time, time) }
+
     // MARK: - Instances
 
-    private func facts(of instance: Instance, _ world: World, _ seen: Observations) -> InstanceFacts
+    private func view(of instance: Instance, _ world: World, _ seen: Observations) -> GroupView {
+        let ranks = instance.nodes.enumerated().map { rank, node in
+            let absence = seen.absences[node]
+            return RankView(
+                node: node, rank: NodeRank(rank),
+                absentSince: absence.map { .zero + (world.now - $0.duration) },
+                hostAnsweredAt: absence?.hostAnswers == true ? world.instant : nil,
+                hasReported: absence == nil,
+                report: absence == nil
+                    ? report(of: instance.shard(NodeRank(rank)), on: node, world) : nil)
+        }
+        var view = GroupView(ranks: ranks)
+        view.hasServed = instance.hasServed || !instance.role.isEngine
+        return view
+    }
+
+    private func report(of shard: ShardID, on node: NodeID, _ world: World) -> ShardReport? {
+        guard let engine = world.engines[shard.id] else { return nil }
+        var report = ShardReport(
+            shard: shard, state: .loading, processID: 1, since: world.stamp.time)
+        report.work = Int(world.now.components.seconds)
+        let death = engine.death.flatMap { world.now >= $0.time + Self.noticeTime ? $0 : nil }
+        if let death, death.node ?? node == node {
+            report.state = .exited
+            report.reason = .exited(engine.hasLostPower ? .unknown : .code(1))
+        } else if shard.rank == .master, engine.loadedAt <= world.now,
+            engine.loadedAt < engine.death?.time ?? .forever
+        {
+            report.state = .ready
+            let isCut = engine.assignment.nodes.contains { world.absences[$0]?.kind == .unplugged }
+            if death != nil || isCut {
+                let time = world.now - (death?.time ?? engine.hang?.lowerBound ?? world.now)
+                report.reason = .probesFail(for: time, .failing("timeout"))
+                if time >= Timing().unresponsiveAfter { report.state = .unresponsive }
+            }
+        }
+        return report
+    }
+
+    private mutating func facts(of instance: Instance, _ ranks: GroupView, _ world: World)
+        -> InstanceFacts
     {
-        var facts = InstanceFacts()
-        facts.isGone = world.engines[instance.id] == nil
-        guard instance.isRunning, let engine = world.engines[instance.id] else { return facts }
+        var (view, facts) = (ranks, InstanceFacts())
+        view.health = tester.verdicts[instance.shard(.master)]
+        var machine = machines[instance.id] ?? GroupMachine(policy: SupervisionPolicy())
+        var judgement = machine.decide(view, at: world.instant)
+        if judgement.probesMaster {
+            let isRefused = world.absences[instance.nodes[0]]?.kind == .agentDown
+            machine.masterProbed(
+                world.answers(instance.id)
+                    ? .answers : isRefused ? .refused : .unreachable("timeout"), at: world.instant)
+            judgement = machine.decide(view, at: world.instant)
+        }
+        machines[instance.id] = machine
+        if let due = machine.nextDeadline { look(at: due - .zero) }
+        facts.health = view.health
+        facts.answers =
+            judgement.answers == .unknown && !instance.hasServed ? .no : judgement.answers
+        facts.healthyFor = judgement.healthySince.map { world.instant - $0 }
+        facts.failure = judgement.end.map { (diagnosed($0, instance, world), nil) }
         if instance.role == .router {
-            let urls = engine.workers.compactMap {
+            let urls = (world.engines[instance.id]?.workers ?? []).compactMap {
                 world.engines[$0].map { PlannedWorker($0.assignment).url }
             }
             facts.workers = .listed(urls: urls)
         }
-        if let death = engine.death, world.now >= death.time + Self.noticeTime {
-            facts.failure = cause(of: instance, diedOn: death.node, seen).map { ($0, nil) }
-        } else if engine.loadedAt <= world.now, engine.loadedAt < engine.death?.time ?? .forever {
-            (facts.answers, facts.healthyFor) = (.yes, world.now - max(engine.loadedAt, since))
-        }
         return facts
     }
 
-    /// Nil while the leader waits for an absent node.
-    private func cause(of instance: Instance, diedOn node: NodeID?, _ seen: Observations)
-        -> EndCause?
-    {
-        let place = node.flatMap { node in instance.rank(on: node).map { RankPlace($0, on: node) } }
-        if let place, let absence = seen.absences[place.node] {
-            return absence.duration >= Timing().stableView ? EndCause(.nodeLost(place)) : nil
-        }
+    private func diagnosed(_ cause: EndCause, _ instance: Instance, _ world: World) -> EndCause {
+        guard cause.isFailure, let death = world.engines[instance.id]?.death else { return cause }
         let time = TimeSpan(earliest: 0, latest: 0)
-        let findings = instance.nodes.enumerated().filter { node == nil || $1 == node }.map {
+        let kind = instance.hasServed ? "process-crashed" : "exception"
+        let findings = instance.nodes.enumerated().filter { death.node ?? $1 == $1 }.map {
             RankFinding(
                 rank: NodeRank($0), node: $1,
-                finding: LogFinding(kind: "exception", line: "an error", time: time), time: time)
+                finding: LogFinding(kind: kind, line: "an error", time: time), time: time)
         }
-        let problem = RankProblem(
-            place ?? RankPlace(.master, on: instance.nodes[0]), .exited, .exited(.code(1)))
         return EndCause(
-            .rankFailed(problem), diagnosis: Diagnoser.diagnose(findings, nodes: instance.nodes))
+            cause.reason, diagnosis: Diagnoser.diagnose(findings, nodes: instance.nodes))
     }
 
-    /// The verdict of the canary, with its delays. CanaryTests shows that it blames the group with the fault.
-    private mutating func health(of instance: Instance, _ world: World) -> Health {
-        let others = world.state.running.filter {
-            $0.role.isEngine && $0.id != instance.id && $0.stage != .withdrawn && $0.hasServed
-                && world.answers($0.id)
-        }
-        let partners = others.filter {
-            $0.role != instance.role && $0.role != .mixed && world.state.canPair(instance, $0)
-        }
-        guard instance.role == .mixed || !partners.isEmpty else { return .unknown }
-        let sound = partners.filter { world.works($0.id) }
-        let passes =
-            instance.role == .mixed
-            ? world.works(instance.id)
-            : partners.contains {
-                instance.role == .prefill
-                    ? world.transfers(from: instance.id, to: $0.id)
-                    : world.transfers(from: $0.id, to: instance.id)
+    /// The shards of ended instances that still exist.
+    private func remains(_ world: World, _ seen: Observations) -> [Leftover] {
+        let stopping = world.engines.filter { $0.value.goneAt != nil }.sorted { $0.key < $1.key }
+            .map { id, engine in
+                Leftover(
+                    ShardID(group: id.group, generation: id.generation, rank: .master),
+                    on: engine.assignment.nodes[0])
             }
-        let isSlow =
-            world.has(.slow, instance.id)
-            && others.contains { $0.role == instance.role && !world.has(.slow, $0.id) }
-        let isNewer = sound.contains {
-            $0.servesSince ?? world.stamp.time <= instance.servesSince ?? world.stamp.time
-        }
-        guard passes || !world.works(instance.id) || isNewer else { return .busy }
-        let time = age(of: "test \(instance.id) \(passes) \(isSlow)", world)
-        isTesting =
-            isTesting || time < Self.testTime || instance.isEjected || !passes
-            || isSlow && !instance.takesTraffic
-        if passes, !isSlow {
-            return time < Self.testTime ? .busy : .sound(for: time - Self.testTime)
-        }
-        isTesting = isTesting || time < Self.testTime * 2
-        guard time >= Self.testTime * 2 else { return .busy }
-        guard world.state.isTestable(instance) || instance.isPending || passes else {
-            return .unknown
-        }
-        let finding = CanaryFinding(
-            route: [instance.name] + partners.prefix(1).map(\.name),
-            passes ? .slow(factor: 5) : .error(instance.name, "HTTP 500"),
-            world.works(instance.id) ? .reportsError : .otherServes,
-            since: world.stamp.time + (.zero - time))
-        return .failing(finding, for: time - Self.testTime)
+        return stopping + world.unkillable.filter { seen.absences[$0.node] == nil }
     }
 
     // MARK: - Launches
 
-    private mutating func facts(of name: GroupName, _ world: World) -> GroupFacts {
+    private mutating func facts(of name: GroupName, _ remains: [Leftover], _ world: World)
+        -> GroupFacts
+    {
         let (state, record) = (world.state, world.state.record(of: name))
         var facts = GroupFacts()
-        for id in world.engines.keys.sorted() where id.group == name {
-            guard !(state.instance(id).map { $0.isRunning || $0.isRetired } ?? false),
-                let engine = world.engines[id]
-            else { continue }
-            let shard = ShardID(group: name, generation: id.generation, rank: .master)
-            facts.leftovers.append(Leftover(shard, on: engine.assignment.nodes[0]))
+        facts.leftovers = remains.filter {
+            $0.shard.group == name && state.instance($0.shard.id)?.isRetired != true
         }
         let planned = state.plan?.group(name)
         if !record.hasCurrent, facts.leftovers.isEmpty,

@@ -24,7 +24,16 @@ struct World {
         case nonsense
         /// Every engine there is several times as slow as others.
         case slow
+        /// A killed process does not end there.
+        case hungDriver
+    }
 
+    /// A time in which the agent of a node does not answer.
+    struct Absence {
+        enum Kind { case poweredOff, unplugged, agentDown }
+
+        let kind: Kind
+        let time: Range<Duration>
     }
 
     /// The processes of one launch.
@@ -34,8 +43,9 @@ struct World {
         let loadedAt: Duration
         /// When and where it ends by itself. Without a node, all ranks fail together.
         var death: (time: Duration, node: NodeID?)?
-        /// From when on it answers no request, although its processes run.
-        var hangsSince: Duration?
+        var hasLostPower = false
+        /// When it answers no request, although its processes run.
+        var hang: Range<Duration>?
         /// Set once it was told to stop.
         var goneAt: Duration?
         /// For a router: the engines to which it sends requests.
@@ -55,7 +65,15 @@ struct World {
     private(set) var now = Duration.zero
     var engines: [InstanceID: Engine] = [:]
     var defects: [NodeID: Defect] = [:]
-    var downSince: [NodeID: Duration] = [:]
+    var absences: [NodeID: Absence] = [:]
+    /// The processes that do not end.
+    var unkillable: [Leftover] = []
+    var faults = 0
+    /// False if nobody repairs anything.
+    var isRepaired = true
+    var hasRequests = true
+    /// What the leader says that its orders wait for.
+    private(set) var held: [GroupWait] = []
     /// No load succeeds before this time.
     var storageReturns = Duration.zero
     var leader = Leader()
@@ -71,10 +89,14 @@ struct World {
     private var history: [String] = []
 
     static let routerDelay = Duration.seconds(1)
+    /// How long TCP needs after a cut.
+    static let recoveryTime = Duration.seconds(30)
     /// A role with this variable cannot load.
     static let badVariable = NamedValue("BAD", "1")
     /// A role with this variable gives wrong text.
     static let nonsenseVariable = NamedValue("NONSENSE", "1")
+    /// A role with this variable passes its test, and crashes a minute later.
+    static let crashVariable = NamedValue("CRASH", "1")
     /// A router with this argument cannot start.
     static let badArgument = Argument("--bad", [])
     /// No node has these weights.
@@ -89,6 +111,7 @@ struct World {
     }
 
     var stamp: Stamp { Stamp(WallTime(millisecondsSinceEpoch: 1_800_000_000_000) + now) }
+    var instant: Instant { .zero + now }
     /// The last events. The replay of one case prints all.
     var story: String { history.suffix(chosenCase == nil ? 70 : .max).joined(separator: "\n") }
 
@@ -103,7 +126,7 @@ struct World {
     mutating func give(_ order: Order) {
         var next = state
         next.apply(order, stamp)
-        client.heard(order, at: now)
+        client.heard(order, in: self)
         commit(next)
     }
 
@@ -113,7 +136,7 @@ struct World {
     mutating func run(for duration: Duration, afterStep: (World) -> Void = { _ in }) {
         let end = now + duration
         while client.complaint == nil {
-            decide(afterStep)
+            if isRepaired { decide(afterStep) }
             guard now < end else { return }
             now = min(end, nextEvent)
             while let first = agenda.first, first.time <= now { agenda.removeFirst().action(&self) }
@@ -125,18 +148,14 @@ struct World {
 
     private var nextEvent: Duration {
         var times = [
-            agenda.first?.time, decisionDue, routersFollowAt, client.deadline(in: self),
+            agenda.first?.time, decisionDue, routersFollowAt, leader.nextLook,
             storageReturns,
         ]
         for engine in engines.values {
-            times += [engine.loadedAt, engine.loadedAt + Leader.testTime, engine.goneAt]
+            times += [engine.loadedAt, engine.hang?.upperBound, engine.goneAt]
             times += [engine.death?.time, engine.death.map { $0.time + Leader.noticeTime }]
         }
-        for since in downSince.values {
-            times += [since + Leader.noticeTime, since + Leader.noticeTime + Timing().stableView]
-        }
-        // The real leader looks every two seconds. Here it looks only when a change is possible.
-        if leader.isTesting { times.append(now + Leader.testTime) }
+        for absence in absences.values { times.append(absence.time.lowerBound + Leader.noticeTime) }
         if leader.isExamining {
             times.append(
                 now + min(max(.seconds(30), (now - client.lastChange) / 16), .seconds(290)))
@@ -147,7 +166,7 @@ struct World {
     }
 
     private mutating func decide(_ afterStep: (World) -> Void) {
-        for _ in 0..<200 {
+        for _ in 0..<100 {
             var leader = leader
             let seen = leader.observe(self)
             self.leader = leader
@@ -159,13 +178,19 @@ struct World {
             if next == state {
                 let decision = reconciler.reconcile(state, seen, at: stamp.time)
                 decisionDue = decision.dueIn.map { now + $0 }
-                guard let decided = decision.next else { return }
+                held = decision.held.map { Array($0.values) } ?? held
+                guard let decided = decision.next else {
+                    let told = state.instances.filter {
+                        $0.takesTraffic && $0.role.isEngine && seen[$0].answers == .yes
+                    }
+                    return client.judgeClaim(told.map(\.id), in: self)
+                }
                 next = decided
             }
             commit(next)
             afterStep(self)
         }
-        client.complain("the leader changes the state again and again")
+        client.complain("`reconcile` does not come to rest")
     }
 
     // MARK: - What the agents do
@@ -173,6 +198,11 @@ struct World {
     private mutating func commit(_ next: ReplicatedState) {
         for event in next.events(since: state) {
             note("\(event.kind) \(event.group?.name ?? ""): \(event.text)")
+            if case .undone(_, let good, _, _) = event.content,
+                let restored = state.deployment(ofRevision: good)
+            {
+                client.heardRollback(to: restored, in: self)
+            }
         }
         if next.taints.map(\.node) != state.taints.map(\.node) {
             note("taints: \(next.taints.map { "\($0.node) \($0.cause)" })")
@@ -191,6 +221,14 @@ struct World {
     }
 
     private mutating func stop(_ id: InstanceID) {
+        client.stopped(id, in: self)
+        for (rank, node) in (engines[id]?.assignment.nodes ?? []).enumerated()
+        where defects[node] == .hungDriver && id.group.role != .router {
+            unkillable.append(
+                Leftover(
+                    ShardID(group: id.group, generation: id.generation, rank: NodeRank(rank)),
+                    on: node))
+        }
         let drains = state.instance(id)?.isDraining ?? false && answers(id)
         if drains, !(state.instance(id)?.retirement?.strategy.isAtOnce ?? false),
             engines.contains(where: { answers($0.key) && $0.value.workers.contains(id) })
@@ -206,7 +244,8 @@ struct World {
         // Loads differ a little, so that groups do not always serve in the order of their names.
         let spread = Duration.seconds(
             ("\(instance.id.group)\(instance.generation)".utf8.fnv1a % 7) * 5)
-        let loadedAt = now + (instance.role.isEngine ? load + spread : .seconds(3))
+        let away = instance.nodes.compactMap { absences[$0]?.time.upperBound }.max()
+        let loadedAt = (away ?? now) + (instance.role.isEngine ? load + spread : .seconds(3))
         var engine = Engine(
             assignment: instance.assignment, deployment: deployment, loadedAt: loadedAt)
         if instance.role.isEngine {
@@ -228,9 +267,8 @@ struct World {
         {
             engine.death = (now + .seconds(1), nil)
         }
-        let world = self
-        client.started(engine, in: world)
-        if let down = instance.nodes.first(where: { downSince[$0] != nil }) {
+        client.started(engine, in: self)
+        if let down = instance.nodes.first(where: { absences[$0]?.kind == .poweredOff }) {
             engine.death = (now, down)
         }
         engines[instance.id] = engine
@@ -249,14 +287,18 @@ struct World {
         for node in engine.assignment.nodes {
             if case .crashes(let time) = defects[node] { return (engine.loadedAt + time, node) }
         }
-        return nil
+        let crashes = profile.role(engine.role)?.environment.contains(Self.crashVariable) ?? false
+        return crashes ? (engine.loadedAt + .seconds(60), engine.assignment.nodes[0]) : nil
     }
 
     /// The agent of a router gives it the engines that take traffic, and takes the others away.
-    private mutating func updateRouters() {
+    mutating func updateRouters() {
         routersFollowAt = nil
         let workers = state.instances.filter { $0.takesTraffic && $0.role.isEngine }.map(\.id)
-        for id in engines.keys where id.group.role == .router { engines[id]?.workers = workers }
+        for (id, router) in engines
+        where router.role == .router && absences[router.assignment.nodes[0]] == nil {
+            engines[id]?.workers = workers
+        }
         judge(isCausedByCluster: true)
     }
 
@@ -269,6 +311,16 @@ struct World {
 
     func answers(_ id: InstanceID) -> Bool {
         isAlive(id) && engines[id]?.loadedAt ?? .forever <= now
+            && !(engines[id]?.assignment.nodes.contains { absences[$0]?.kind == .unplugged }
+                ?? false)
+    }
+
+    func hangs(_ id: InstanceID) -> Bool { engines[id]?.hang?.contains(now) ?? false }
+
+    func talksNonsense(_ id: InstanceID) -> Bool {
+        guard let engine = engines[id] else { return false }
+        let environment = engine.deployment.profile.role(engine.role)?.environment ?? []
+        return has(.nonsense, id) || environment.contains(Self.nonsenseVariable)
     }
 
     func has(_ defect: Defect, _ id: InstanceID) -> Bool {
@@ -279,10 +331,7 @@ struct World {
     /// Whether an engine does its part of a request right.
     func works(_ id: InstanceID) -> Bool {
         guard let engine = engines[id] else { return false }
-        let isBad =
-            engine.deployment.profile.role(engine.role)?.environment.contains(Self.nonsenseVariable)
-            ?? false
-        return answers(id) && engine.hangsSince == nil && !has(.nonsense, id) && !isBad
+        return answers(id) && !hangs(id) && !talksNonsense(id)
             && !(engine.role == .prefill && defects[engine.assignment.nodes[0]] == .cutOff)
     }
 

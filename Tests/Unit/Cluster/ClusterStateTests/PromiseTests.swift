@@ -1,0 +1,101 @@
+// The cases in which the repairs of 2.0.0 did harm, or did not come to an end.
+
+import Base
+import ClusterState
+import Planning
+import Profiles
+import Supervision
+import Testing
+
+extension World {
+    /// Runs until the cluster must be whole, and expects that the judge has no complaint.
+    mutating func expectWhole(sourceLocation: SourceLocation = #_sourceLocation) {
+        run(for: client.convergenceTime(in: self) + .seconds(3600))
+        expect(client.isServed, sourceLocation: sourceLocation)
+    }
+
+    func expect(_ holds: Bool, sourceLocation: SourceLocation = #_sourceLocation) {
+        guard !holds || client.complaint != nil else { return }
+        Issue.record(
+            "\(client.complaint ?? "the condition does not hold")\n\(story)",
+            sourceLocation: sourceLocation)
+    }
+
+    /// Gives an order that may interrupt the service.
+    mutating func accept(_ change: Change) throws {
+        client.acceptsInterruption = true
+        give(try #require(change.order(in: self, Strategy())))
+    }
+}
+
+@Suite struct PromiseTests {
+    private let small = Layout(shape: "1P1D", nodes: 4, memfabric: "1.1.3", hasFallback: true)
+    private let decodeNode = NodeID("n4")
+
+    @Test(arguments: Layout.all)
+    func `a fault that passes does no more harm than with nobody repairing`(layout: Layout) throws {
+        let start = try layout.world()
+        for fault in start.nodes.flatMap({ Fault.passing(on: $0.node) }) {
+            var (world, handsOff) = (start, start)
+            handsOff.isRepaired = false
+            handsOff.inject(fault)
+            handsOff.run(for: .seconds(3600))
+            world.inject(fault)
+            world.run(for: .seconds(3600))
+            world.expect(world.client.harm <= handsOff.client.harm && world.loads == start.loads)
+        }
+    }
+
+    @Test func `the wanted deployment returns after a reboot`() throws {
+        var world = try small.world()
+        world.inject(.lose(decodeNode, for: .seconds(600)))
+        world.expectWhole()
+    }
+
+    @Test func `three crashes begin no fallback`() throws {
+        var world = try small.world()
+        for _ in 1...3 {
+            world.inject(.kill(decodeNode))
+            world.run(for: world.load + .seconds(120))
+        }
+        world.expectWhole()
+    }
+
+    @Test(arguments: [Change.wrongAnswers, .crashesLater])
+    func `a bad change is rolled back, and blames no node`(change: Change) throws {
+        var world = try small.world()
+        try world.accept(change)
+        world.expectWhole()
+        world.expect(world.state.taints.isEmpty)
+    }
+
+    @Test func `a group leaves a node on which its process does not end`() throws {
+        var world = try Layout(shape: "1P1D", nodes: 6, memfabric: "1.1.3").world()
+        let harm = world.client.harm
+        world.inject(.defect(decodeNode, .hungDriver))
+        world.expectWhole()
+        world.expect(world.client.harm - harm < world.load + .seconds(120))
+        world.expect(world.state.taints.map(\.node) == [decodeNode])
+        world.mend(decodeNode)
+        world.run(for: .seconds(10))
+        world.expect(world.state.taints.isEmpty)
+    }
+
+    @Test(
+        arguments: [Change.firstRole, .lastRole, .weights],
+        [
+            World.Defect.failsLoads(isBlamed: true), .badDie, .nonsense,
+            .crashes(after: .seconds(40)),
+        ])
+    func `a group that was failing before a change neither judges nor holds it`(
+        change: Change, defect: World.Defect
+    ) throws {
+        var world = try Layout(shape: "4P1D", nodes: 6, memfabric: "1.1.3").world()
+        world.inject(.defect(NodeID("n4"), defect))
+        world.run(for: .seconds(1800))
+        try world.accept(change)
+        let wanted = try #require(world.client.wanted)
+        world.expectWhole()
+        world.expect(world.engines.values.allSatisfy { wanted.runsTheSame($0.assignment) })
+    }
+}

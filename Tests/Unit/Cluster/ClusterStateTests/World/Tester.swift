@@ -1,0 +1,114 @@
+// The engines of the world answer the test requests of the program's own `Canary`.
+
+import Base
+import ClusterState
+import Planning
+import Profiles
+import Supervision
+
+struct Tester {
+    /// The time between two looks while a verdict may change.
+    static let interval = Duration.seconds(5)
+
+    private(set) var canary = Canary()
+    private(set) var verdicts = Verdicts()
+    private(set) var isInDoubt = false
+    private var open: [(call: CanaryCall, until: Duration)] = []
+    /// When an engine was last new, or did not work.
+    private var changedAt = Duration.zero
+
+    mutating func test(_ instances: [(Instance, GroupView)], in world: World) {
+        let (state, now) = (world.state, world.instant)
+        let tested = instances.filter { instance, view in
+            instance.role.isEngine && instance.hasServed && instance.stage != .withdrawn
+                && !view.isBroken(at: now)
+        }.map(\.0)
+        canary.watch(
+            tested.map { subject($0, state) },
+            canPair: { prefill, decode in
+                let pair = [prefill.id, decode.id].compactMap(state.instance)
+                return state.canPair(pair[0], pair[1])
+            }, at: now)
+        let calls =
+            open + canary.calls(every: .seconds(10), at: now).map { ($0, world.now + $0.wait) }
+        open = []
+        for (call, until) in calls {
+            guard let sender = state.instance(call.route.sender.id),
+                world.absences[sender.nodes[0]] == nil
+            else { continue }
+            let answer = answer(to: call, in: world)
+            if answer.generator.reply == nil, world.now < until {
+                open.append((call, until))
+            } else if let next = canary.answered(answer, at: now, wall: world.stamp.time) {
+                open.append((next, world.now + next.wait))
+            }
+        }
+        verdicts.judge(canary, Timing(), at: now, wall: world.stamp.time)
+        let isChanging = tested.contains { instance in
+            if instance.isEjected || instance.servesSince == world.stamp.time { return true }
+            switch verdicts[instance.shard(.master)] {
+            case .sound: return !world.works(instance.id)
+            case .busy: return true
+            case .failing(let finding, _): return !finding.isSlow || !instance.takesTraffic
+            case .unknown: return false
+            }
+        }
+        if isChanging { changedAt = world.now }
+        isInDoubt = world.now - max(changedAt, world.client.lastChange) < Leader.findingTime
+    }
+
+    private func subject(_ instance: Instance, _ state: ReplicatedState) -> CanaryEngine {
+        var engine = CanaryEngine(instance.shard(.master))
+        engine.revision = instance.revision
+        engine.rightAnswers = state.rightAnswers(ofRevision: instance.revision) ?? []
+        engine.isTestable = state.isTestable(instance)
+        engine.awaitsTest = instance.isPending || instance.isEjected
+        return engine
+    }
+
+    private func answer(to call: CanaryCall, in world: World) -> CanaryAnswer {
+        var answer = CanaryAnswer(to: call)
+        let route = call.route
+        for shard in route.engines {
+            answer[shard].earlier = signs(
+                of: shard.id, at: world.now - CanaryCall.readingGap, in: world)
+            answer[shard].signs = signs(of: shard.id, at: world.now, in: world)
+        }
+        guard route.engines.allSatisfy({ world.answers($0.id) && !world.hangs($0.id) }) else {
+            return answer
+        }
+        let words = TestQuestion.all[call.question].knownAnswer
+        let reply: CanaryAnswer.Reply =
+            if world.talksNonsense(route.sender.id) {
+                .answered("no such words")
+            } else if world.talksNonsense(route.generator.id) {
+                .answered("\(words[0]) and others")
+            } else if let prefill = route.prefill,
+                !world.transfers(from: prefill.id, to: route.generator.id)
+            {
+                .failed("the transfer has failed")
+            } else {
+                .answered(words.joined(separator: " "))
+            }
+        for shard in route.engines {
+            answer[shard].reply = reply
+            answer[shard].earlier = nil
+        }
+        return answer
+    }
+
+    /// An engine makes one pass in each second. Its snapshot stands still while it hangs.
+    private func signs(of id: InstanceID, at time: Duration, in world: World) -> EngineSigns {
+        let stillSince = world.hangs(id) ? world.engines[id]?.hang?.lowerBound : nil
+        let steps = Int(min(time, stillSince ?? time).components.seconds)
+        let work = EngineSigns.Work(
+            steps: steps, units: steps,
+            microseconds: steps * (world.has(.slow, id) ? 300_000 : 30_000))
+        var rank = EngineSigns.Rank()
+        rank.timestamp = steps
+        rank.held = 1
+        rank.prefill = work
+        if id.group.role != .prefill { rank.decode = work }
+        return EngineSigns([rank])
+    }
+}
