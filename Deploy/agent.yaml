@@ -1,7 +1,8 @@
 # The configuration of glm-agent. `glm-agent apply FILE` makes the cluster what the file says, and gives each node a copy
 # at /etc/glm-agent/agent.yaml. A line that is commented out shows a default or an example. Relative paths start at this file.
 # The settings profile, profile_file, groups, overrides, model_path, engine, endpoint, api_key_file, fallback,
-# launch_gate, preflight and timing are the deployment. The copy on a node only seeds the first one, and limits later ones.
+# fallback_return, launch_gate, preflight and timing are the deployment.
+# The copy on a node only seeds the first one, and limits later ones.
 
 # The name of the cluster. An agent rejects agents of other clusters.
 cluster: glm
@@ -54,6 +55,10 @@ profile: glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms
 # The profiles to run when a role has no group that fits on the usable nodes and starts. The first one that fits is used.
 # Each gets the address and the key of the profile above, and the overrides that fit it. An entry may be a whole profile.
 # fallback: [glm-5.1-w4a8-16p-in3k5-out1k5-50ms]
+
+# Who ends a fallback when the nodes work again. With auto, the cluster returns to the wanted deployment by itself.
+# With manual, the fallback runs until you apply that deployment. This setting needs version 2.1.0 on all nodes.
+# fallback_return: auto
 
 # The directory of the weights, the same on every node.
 model_path: /data/glm-5.1-w4a8

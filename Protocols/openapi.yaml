@@ -587,6 +587,7 @@ components:
           properties:
             launch_gate: {type: [string, object]}
             preflight: {enum: ["off", check]}
+            fallback_return: {enum: [auto, manual]}
             timing: {type: object}
     Revisions:
       type: object

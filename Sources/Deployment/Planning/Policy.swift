@@ -8,12 +8,14 @@ public import Supervision
 public import YAML
 import Profiles
 
-/// The settings `timing`, `launch_gate` and `preflight`.
+/// The settings `timing`, `launch_gate`, `preflight` and `fallback_return`.
 public struct Policy: Hashable, Sendable {
     public var timing = Timing()
     public var launchGate = LaunchGateMode.check(accepting: [])
     /// Whether the Python of each engine tries the first steps of the start before its group starts.
     public var hasPreflight = true
+    /// Whether the leader ends a fallback by itself. Otherwise an operator must apply the wanted deployment.
+    public var returnsFromFallback = true
 
     public init() {}
 }
@@ -30,7 +32,7 @@ public enum LaunchGateMode: Hashable, Sendable {
 // MARK: - Reading
 
 extension Policy {
-    public static let fields = ["launch_gate", "preflight", "timing"]
+    public static let fields = ["launch_gate", "preflight", "timing", "fallback_return"]
 
     /// Reads the settings. A wrong value is reported and gets its default. `nodes` are the names that an accepted
     /// finding may have; nil if they are not known.
@@ -38,6 +40,7 @@ extension Policy {
         if let reader = fields["timing"] { timing = reader.timing() }
         if let reader = fields["launch_gate"] { launchGate = reader.launchGate(nodes) }
         hasPreflight = fields["preflight"]?.choice(of: ["off", "check"]) != "off"
+        returnsFromFallback = fields["fallback_return"]?.choice(of: ["auto", "manual"]) != "manual"
     }
 }
 
@@ -105,6 +108,7 @@ extension YAMLReader {
 
 extension Policy: Codable {
     /// All settings, including those that have their default value.
+    /// Only the default of `fallback_return` is left out, because an agent of 2.0.0 refuses that setting.
     var settings: JSONValue {
         let durations = Timing.durations.map {
             JSONValue.Member($0.key, .string(timing[keyPath: $0.value].shortForm))
@@ -113,10 +117,13 @@ extension Policy: Codable {
             .init("canary_interval", .string(timing.canaryInterval?.shortForm ?? "off")),
             .init("restart_budget", JSONValue(timing.restartBudget)),
         ]
-        return [
-            "launch_gate": launchGate.setting, "preflight": hasPreflight ? "check" : "off",
-            "timing": .object(durations + others),
+        var members: [JSONValue.Member] = [
+            .init("launch_gate", launchGate.setting),
+            .init("preflight", .string(hasPreflight ? "check" : "off")),
+            .init("timing", .object(durations + others)),
         ]
+        if !returnsFromFallback { members.append(.init("fallback_return", .string("manual"))) }
+        return .object(members)
     }
 
     public func encode(to encoder: any Encoder) throws { try settings.encode(to: encoder) }

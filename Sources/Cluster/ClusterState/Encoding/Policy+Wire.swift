@@ -9,7 +9,7 @@ public import Supervision
 
 extension Policy: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(timing, launchGate, hasPreflight)
+        output.record(timing, launchGate, hasPreflight, returnsFromFallback)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -17,6 +17,7 @@ extension Policy: CBORRecord {
         timing = try fields.next()
         launchGate = try fields.next()
         hasPreflight = try fields.next()
+        if !fields.isAtEnd { returnsFromFallback = try fields.next() }
     }
 }
 

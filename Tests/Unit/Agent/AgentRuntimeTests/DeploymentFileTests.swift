@@ -57,7 +57,7 @@ import YAML
         "timing: {load_limit: 2h, stop_grace: 1500ms, canary_interval: off, restart_budget: 9}",
         "launch_gate: {accept: [{check: 8, node: a, die: 5}, {check: 13}]}\npreflight: off",
         "launch_gate: off", "endpoint: 10.0.0.100:8000", "endpoint: balancer\ngroups: {router: 1}",
-        "api_key_file: /k", "fallback: [\(mixed)]\n" + secrets,
+        "api_key_file: /k", "fallback_return: manual", "fallback: [\(mixed)]\n" + secrets,
         "fallback: [{profile: ours, extends: [\(mixed)]}]\noverrides: {source: []}",
     ])
     func `the printed file has the same deployment, and names the profile`(settings: String) throws
@@ -118,6 +118,15 @@ import YAML
                 "groups.prefill: 1 > 2", "timing.stable_view: 15s > 1m",
                 "roles.decode.environment.OURS: - > 1",
             ])
+    }
+
+    @Test func `a manual return is a change, and the default is not written`() throws {
+        let (auto, manual) = ("fallback_return: auto", "fallback_return: manual")
+        #expect(try changes(manual) == ["fallback_return: - > manual"])
+        #expect(try changes(auto, from: manual) == ["fallback_return: manual > -"])
+        let policy = try read(Self.smallest + auto).deployment.policy
+        #expect(policy.returnsFromFallback)
+        #expect(!policy.json.compact.contains("fallback_return"))
     }
 
     @Test func `a changed secret is a change, and its values are hidden`() throws {

@@ -62,6 +62,7 @@ extension Sample {
         let finding = AcceptedFinding(check: .dies, node: NodeID("node-1"), die: DieID(5))
         policy.launchGate = .check(accepting: [finding], always: true)
         policy.hasPreflight = true
+        policy.returnsFromFallback = false
         return policy
     }
 
