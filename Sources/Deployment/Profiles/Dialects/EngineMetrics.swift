@@ -48,7 +48,12 @@ public struct EngineMetrics: Hashable, Sendable {
     /// The schedulers count them, so one request in a queue proves nothing.
     public var hasUsers: Bool {
         let present = self[.running] + self[.queued] + self[.awaitingRoom] + self[.awaitingCache]
-        return present > 1 || [.requests, .firstTokens, .tokenGaps].contains { self[$0] > 0 }
+        return present > 1 || answersUsers
+    }
+
+    /// Whether a summary shows that a user has got a token, or the end of an answer.
+    public var answersUsers: Bool {
+        [SGLang.Metric.requests, .firstTokens, .tokenGaps].contains { self[$0] > 0 }
     }
 }
 

@@ -1,5 +1,5 @@
 // Connects the engine metrics with the node. A node adds the summaries of its shards to the report that it sends to the
-// leader anyway. No decision depends on them. They are added up only when somebody asks for a status.
+// leader anyway. They are added up only when somebody asks for a status.
 
 import Base
 import ClusterState
