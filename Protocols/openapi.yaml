@@ -515,7 +515,7 @@ components:
         sentences: {type: array, items: {type: string}, description: "The most important sentence comes first."}
     Why:
       type: object
-      required: [group, state, generation, why, waits_for, serving, next_launch, restarts, last_failure, last_restart, ranks, starts]
+      required: [group, state, generation, why, waits_for, next_step, serving, next_launch, restarts, last_failure, last_restart, ranks, starts]
       properties:
         group: {type: string}
         state: {$ref: "status.schema.json#/$defs/group_state"}
@@ -524,6 +524,7 @@ components:
         waits_for:
           type: [string, "null"]
           description: If the group waits for an operator, this contains the command to type.
+        next_step: {type: [string, "null"], description: "What the leader does if the wait lasts."}
         serving: {$ref: "status.schema.json#/$defs/serving"}
         next_launch: {oneOf: [{type: "null"}, {$ref: "status.schema.json#/$defs/time"}]}
         restarts: {type: integer}
