@@ -328,6 +328,25 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Accepted"}
         default: {$ref: "#/components/responses/Refused"}
+  /v1/pause:
+    post:
+      x-role: change
+      summary: Let the leader end and move nothing by itself
+      description: The pause lasts for `seconds`, or until a resume. Orders still work.
+      requestBody:
+        content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}
+      responses:
+        "200": {$ref: "#/components/responses/Accepted"}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/resume:
+    post:
+      x-role: change
+      summary: End a pause
+      requestBody:
+        content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}
+      responses:
+        "200": {$ref: "#/components/responses/Accepted"}
+        default: {$ref: "#/components/responses/Refused"}
   /v1/apply:
     post:
       x-role: change
@@ -728,6 +747,7 @@ components:
         force: {type: boolean, description: "For a drain: stop the groups that no other node can take."}
         deployment: {$ref: "#/components/schemas/Deployment"}
         groups: {type: object, additionalProperties: {type: integer, minimum: 1, maximum: 256}, description: "For scale: the number of groups of prefill, decode or mixed, or of routers."}
+        seconds: {type: [integer, "null"], minimum: 1, maximum: 31536000, description: "For a pause: its time limit."}
         dry_run: {type: boolean, description: "Answer with the preview, and change nothing."}
         interrupt: {type: boolean, description: "Accept a time in which no request is answered."}
         at_once: {type: boolean, description: "End the groups now, without a successor and without finishing their requests."}

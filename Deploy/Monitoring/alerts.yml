@@ -43,6 +43,14 @@ groups:
           summary: Prometheus reaches no agent, so no other alert can fire.
           description: Check that the agents run, that `http_listen` is 0.0.0.0:7601, and that the firewall allows this port.
 
+      - alert: GlmPaused
+        expr: max by (cluster) (glm_agent_paused and on (instance) glm_agent_quorum == 1) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The repairs of cluster {{ $labels.cluster }} are paused, so no failed group is restarted.
+          description: Run `glm-agent status` to see what the leader would do. After the work, run `glm-agent resume`.
+
       - alert: GlmNodeLost
         expr: max by (cluster, member) (glm_agent_member_lost{cordoned="false"} and on (instance) glm_agent_quorum == 1)
         for: 2m

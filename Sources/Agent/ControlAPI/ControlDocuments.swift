@@ -143,6 +143,11 @@ public struct OrderBody: Codable, Sendable {
     /// What the client changes by other means, for `/v1/record`.
     public var text: String?
     public var maintenance: MaintenanceOrder?
+    /// The time limit of `/v1/pause`.
+    public var seconds: Int64?
+
+    /// The valid values of `seconds`: up to one year.
+    public static let pauseRange: ClosedRange<Int64> = 1...31_536_000
 
     public init(
         group: String? = nil, node: String? = nil, nodes: [String]? = nil, force: Bool? = nil,

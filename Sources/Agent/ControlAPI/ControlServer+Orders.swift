@@ -18,7 +18,8 @@ extension ControlServer {
         let propose = { [self] in
             give(actions.map { .propose($0) }, group: body.group, node: body.node, exchange)
         }
-        let isHarmless = ["cordon", "record", "maintain"].contains(exchange.command)
+        let harmless = ["cordon", "record", "maintain", "pause", "resume"]
+        let isHarmless = harmless.contains(exchange.command)
         guard isDryRun || actions.count > 1 || !mayInterrupt && !isHarmless else {
             return propose()
         }
@@ -91,7 +92,7 @@ extension ControlServer {
         let order = orders[told.count]
         operate(order, for: exchange) { [self] answer in
             guard case .accepted(let consequence) = answer else { throw Rejection(answer) }
-            let told = told + [consequence.text]
+            let told = told + [order.pauseText ?? consequence.text]
             guard told.count == orders.count else {
                 return give(orders, group: group, node: node, exchange, told: told)
             }
@@ -194,6 +195,19 @@ extension ControlServer {
     }
 }
 
+extension OperatorRequest {
+    /// The answer to an agreed `pause` or `resume`. Nil for other requests.
+    fileprivate var pauseText: String? {
+        switch self {
+        case .propose(.pause(let limit)):
+            let time = limit.map { "for \(shortDuration($0)), or " } ?? ""
+            return "pause agreed; nothing is repaired \(time)until: glm-agent resume"
+        case .propose(.resume): return "resume agreed; the cluster repairs itself"
+        default: return nil
+        }
+    }
+}
+
 extension OrderBody {
     /// The orders of a request. There is at least one.
     fileprivate func actions(_ order: String, mayInterrupt: Bool) throws -> [Order] {
@@ -212,6 +226,8 @@ extension OrderBody {
                 throw Rejection(.badRequest, "\"maintenance\" is missing")
             }
             return [.maintain(maintenance)]
+        case ("pause", _): return [.pause(for: try pauseTime)]
+        case ("resume", _): return [.resume]
         case ("stop", _): return [.stop(group, strategy)]
         case ("start", _): return [.start(group)]
         case ("restart", let group?): return [.restart(group, strategy)]
@@ -222,6 +238,18 @@ extension OrderBody {
         case ("cordon", _): return nodes.map { .cordon($0, .cordon) }
         case ("uncordon", _): return nodes.map { .uncordon($0) }
         default: return nodes.map { .cordon($0, force == true ? .force : .drain, strategy) }
+        }
+    }
+
+    private var pauseTime: Duration? {
+        get throws {
+            guard let seconds else { return nil }
+            guard Self.pauseRange.contains(seconds) else {
+                throw Rejection(
+                    .badRequest, "\"seconds\" must be from 1 to \(Self.pauseRange.upperBound)",
+                    "`glm-agent pause --help` explains the arguments")
+            }
+            return Duration.seconds(seconds)
         }
     }
 

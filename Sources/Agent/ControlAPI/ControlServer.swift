@@ -128,6 +128,7 @@ public final class ControlServer {
             "/v1/cordon": order, "/v1/uncordon": order, "/v1/drain": order,
             "/v1/members": orderMembers, "/v1/drill": drill, "/v1/diff": difference,
             "/v1/scale": order, "/v1/notify": notify, "/v1/record": order, "/v1/maintain": order,
+            "/v1/pause": order, "/v1/resume": order,
         ]
     }
 

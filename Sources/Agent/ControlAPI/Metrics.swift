@@ -36,6 +36,7 @@ struct Metrics {
             gauge("serving", "Whether a request is answered.", serving)
         }
         gauge("wanted", "Whether the deployment should run.", status.wanted == .running)
+        gauge("paused", "Whether an operator has paused the repairs.", status.pause != nil)
         gauge("is_leader", "Whether this agent leads.", status.leader == status.node)
         gauge("has_leader", "Whether this agent knows a leader.", status.leader != nil)
         gauge("term", "The term of the consensus.", Double(status.term))

@@ -28,6 +28,10 @@ public struct ProblemsAnswer: Codable, Sendable {
                     "What to do: switch \(node) off, or reinstall it.",
                 ])
         }
+        if let pause = status.pause {
+            all.append(
+                Problem(severity: .warning, title: "Repairs are paused", sentences: [pause.text]))
+        }
         if let maintenance = status.maintenance {
             let title = "A maintenance \(maintenance.isRunning ? "runs" : "is unfinished")"
             all.append(

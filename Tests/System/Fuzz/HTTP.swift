@@ -90,6 +90,7 @@ private func soundRequests() throws -> [String] {
         "members": #"{"order":"lead","node":"node-2"}"#, "notify": "", "record": #"{"text":"a"}"#,
         "drill": #"{"what":"freeze-agent","target":"node-2","seconds":5}"#,
         "drill": #"{"what":"kill-shard","target":"decode-0/1"}"#,
+        "pause": #"{"seconds":60}"#, "resume": "{}",
         "scale": #"{"groups":{"prefill":2},"no_borrow":true}"#,
         "drain": #"{"nodes":["node-3","node-4"],"dry_run":true}"#, "stop": #"{"interrupt":true}"#,
         "apply": deployment.json.compact, "diff": deployment.json.compact,

@@ -179,6 +179,10 @@ class Prometheus(ClusterTest):
         self.assertEqual(len(self.prometheus("targets")["activeTargets"]), self.count)
         self.assertEqual(self.firing(), [])
 
+        with self.raises("GlmPaused"):
+            self.glm("pause", "--for", "1h")
+        self.glm("resume")
+        wait_for("the end of the pause", lambda: self.query('ALERTS{alertname="GlmPaused"}') == [])
         with self.raises("GlmDieUnhealthy", node="node-5"):
             run(ROOT / "Tests/Support/PretendNode/make-root", self.directory / "root", "alarm=5")
             self.cluster[5].end()

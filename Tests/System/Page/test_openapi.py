@@ -86,6 +86,9 @@ class OpenAPI(unittest.TestCase):
         self.check("/v1/apply", {"deployment": deployment, "at_once": False})
         for order in ["cordon", "drain", "uncordon"]:
             self.check(f"/v1/{order}", {"node": "node-5"})
+        self.check("/v1/pause", {"seconds": 600})
+        wait_for("the pause", lambda: json.loads(self.check("/v1/status"))["pause"])
+        self.check("/v1/resume", {})
         self.check("/v1/scale", {"groups": {"prefill": 1}})
         self.check("/v1/restart", {"group": "decode-0", "dry_run": True, "no_borrow": True})
         self.check("/v1/stop", {"group": "decode-0"}, expected=409)

@@ -122,8 +122,10 @@ function head(data, isOld) {
       element("div", {}, element("dt", {}, name), element("dd", {}, value)))));
 }
 
-function servicePanel({ status: { service } }) {
+function servicePanel({ status: { service, pause } }) {
   return section("service", "Service", "", element("div.card", {},
+    pause && element("p.sentence", { id: "pause" },
+      badge("warning", `Repairs are paused until ${pause.until ? clock(pause.until) : "an operator resumes them"}`)),
     service.summary && sentence(service.summary), remark(`Outages: ${service.history}`)));
 }
 

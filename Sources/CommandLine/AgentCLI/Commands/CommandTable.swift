@@ -11,8 +11,8 @@ extension ArgumentParser {
                 .profilesValidate, .profilesImport, .render,
             ],
             "Maintain the nodes": [
-                .maintain, .drain, .cordon, .uncordon, .members, .membersJoinToken, .membersRemove,
-                .membersRevoke, .recover,
+                .maintain, .drain, .cordon, .uncordon, .pause, .resume, .members,
+                .membersJoinToken, .membersRemove, .membersRevoke, .recover,
             ],
             "Set up": [
                 .initialize, .check, .weights, .upgrade, .uninstall, .run, .token, .haproxy,

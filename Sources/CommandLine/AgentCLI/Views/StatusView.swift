@@ -22,7 +22,7 @@ struct StatusView {
         // The summary already shows the first reason.
         let list = status.reasons.count > 1 ? reasons : []
         return paragraphs(
-            summary(hasWeights: true), list, table(of: status.groups), routers, members, notes, page
+            summary(isShort: false), list, table(of: status.groups), routers, members, notes, page
         )
     }
 
@@ -30,14 +30,14 @@ struct StatusView {
     /// details.
     var sortedText: String {
         // Lines that are cut here appear in full below.
-        let head = (summary(hasWeights: false) + overview).map(cut)
+        let head = (summary(isShort: true) + overview).map(cut)
         return paragraphs(head, reasons, table(of: sortedGroups), routers, members, notes, page)
     }
 
     // MARK: - Parts
 
-    private func summary(hasWeights: Bool) -> [String] {
-        let rows: [(String, String)] = [
+    private func summary(isShort: Bool) -> [String] {
+        var rows: [(String, String)] = [
             ("serving", serving),
             ("ready", ready),
             ("outages", status.service.history.printable),
@@ -48,8 +48,13 @@ struct StatusView {
             ("profile", profile),
             ("as of", age),
         ]
+        if let pause = status.pause {
+            // A terminal of 24 rows has no room for one more line.
+            if isShort { rows.removeAll { $0.0 == "outages" } }
+            rows.insert(("paused", line(of: pause)), at: 2)
+        }
         let weights =
-            status.modelPath.flatMap { hasWeights ? [("weights", $0.printable)] : nil } ?? []
+            status.modelPath.flatMap { isShort ? nil : [("weights", $0.printable)] } ?? []
         let endpoint = status.endpoint.map { [("endpoint", $0.printable)] } ?? []
         let maintenance = status.maintenance.map { [("maintain", $0.text)] } ?? []
         return (rows + weights + endpoint + maintenance).map { "\($0.0.padded(to: 8))  \($0.1)" }
@@ -59,6 +64,12 @@ struct StatusView {
     private var ready: String {
         if status.ready { return screen.styled("yes", .good) }
         return screen.styled("no", .bad) + (status.reasons.first.map { " (\($0.printable))" } ?? "")
+    }
+
+    /// A note tells who has ordered the pause, and what the leader would do.
+    private func line(of pause: ClusterStatus.Pause) -> String {
+        let time = pause.until.map { "for \(shortDuration($0 - screen.now)) more, or " } ?? ""
+        return screen.styled("nothing is repaired", .attention) + " \(time)until: glm-agent resume"
     }
 
     private var quorum: String {

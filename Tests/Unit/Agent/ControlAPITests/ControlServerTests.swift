@@ -197,6 +197,8 @@ import WireProtocol
         (.post, "/v1/stop", "{", .badRequest),
         (.post, "/v1/scale", #"{"groups": {"prefill": 0}}"#, .badRequest),
         (.post, "/v1/scale", #"{"groups": {"store": 2}}"#, .badRequest),
+        (.post, "/v1/pause", #"{"seconds": 0}"#, .badRequest),
+        (.post, "/v1/pause", #"{"seconds": 31536001}"#, .badRequest),
         (.post, "/v1/drain", #"{"nodes": []}"#, .badRequest),
         (.post, "/v1/members", #"{"order": "add", "node": "a", "address": "host"}"#, .badRequest),
         (.post, "/v1/members", #"{"order": "move", "node": "a"}"#, .badRequest),

@@ -10,6 +10,7 @@ import Testing
     @Test(arguments: [
         "status", "members", "plan", "logs prefill-0/0", "events", "restart prefill-0", "stop",
         "start", "drain node-1", "apply --revision 1", "apply --undo", "deployment", "wait ready",
+        "pause", "pause --for 30m", "resume",
     ])
     func `without an agent the exit code is 4, and the message names the socket`(command: String) {
         let (code, printed) = runLine("\(command) --socket \(Self.nobody)")
@@ -22,6 +23,7 @@ import Testing
     @Test(arguments: [
         "nonsense", "status --nonsense", "logs", "restart", "help nonsense", "wait", "wait up",
         "wait ready --timeout soon", "--socket x status", "apply --undo agent.yaml", "apply",
+        "pause --for soon", "pause --for 500ms", "pause --for 8761h",
     ])
     func `a wrong command line returns 2, and the message names the help`(line: String) {
         let (code, printed) = runLine(line)

@@ -37,6 +37,23 @@ import Testing
         #expect(text.contains(note) && !text.contains("an order"), "\(text)")
     }
 
+    @Test func `a pause is the third line, and does not make the short status longer`() {
+        var status = StatusSamples.ready
+        let screen = Screen(colour: false, now: StatusSamples.now)
+        let rows = StatusView(status: status, screen: screen).sortedText.count { $0.isNewline }
+        status.pause = ClusterStatus.Pause(
+            since: StatusSamples.now, until: StatusSamples.now + .seconds(600), by: nil, wouldDo: []
+        )
+        let view = StatusView(status: status, screen: screen)
+        for text in [view.text, view.sortedText] {
+            let line = text.split(separator: "\n")[2]
+            #expect(line.hasPrefix("paused    nothing is repaired for 10 min more"))
+        }
+        let pausedRows = view.sortedText.count { $0.isNewline }
+        #expect(pausedRows == rows)
+        #expect(ProblemsAnswer(status).problems.first?.title == "Repairs are paused")
+    }
+
     @Test func `a launch obstacle of several nodes is one line`() {
         var status = StatusSamples.ready
         status.groups[0].gate = ["node-1", "node-2"].map {
