@@ -116,7 +116,9 @@ extension Problem {
         if status.wanted == .stopped { return problem(.warning, "The deployment is stopped") }
         if status.service.cause == .fallback, status.maintenance == nil {
             let remedy =
-                "What to do: when the nodes work, return with the command that `glm-agent status` gives."
+                status.fallback?.latestReturn == nil
+                ? "What to do: run `glm-agent status`, which says what the return waits for."
+                : "The wanted deployment returns by itself. `glm-agent status` says when."
             return [
                 Problem(
                     severity: .warning, title: "The fallback runs",
