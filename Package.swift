@@ -43,7 +43,7 @@ func path(_ name: String, in room: String?, below top: String = "Sources") -> St
 func module(
     _ name: String, in room: String? = nil, _ dependencies: [Target.Dependency],
     tests: [Target.Dependency] = [], embedsFiles: Bool = false, testExclude: [String] = [],
-    settings: [SwiftSetting] = whole
+    settings: [SwiftSetting] = whole, testSettings: [SwiftSetting] = oneBatch
 ) -> [Target] {
     [
         .target(
@@ -52,7 +52,7 @@ func module(
         .testTarget(
             name: "\(name)Tests", dependencies: [.target(name: name)] + dependencies + tests,
             path: path("\(name)Tests", in: room, below: "Tests/Unit"), exclude: testExclude,
-            swiftSettings: oneBatch),
+            swiftSettings: testSettings),
     ]
 }
 
@@ -127,7 +127,8 @@ let cluster = join(
             "Base", "CBOR", "YAML", "Ascend", "Diagnosis", "Profiles", "Doctor", "Planning",
             "Supervision", "StateStore",
         ],
-        settings: optimized),
+        // Its tests simulate months.
+        settings: optimized, testSettings: oneBatch + inDebugBuilds(["-Osize"])),
     module(
         "WireProtocol", in: "Cluster",
         [

@@ -53,6 +53,8 @@ public struct FailureKind: Hashable, Sendable {
     var isSurvivable = false
     /// Whether the line explains why a running engine does not answer requests.
     public internal(set) var isSeenAlive = false
+    /// Whether a request or a setting causes it in an engine that serves.
+    public internal(set) var isOfSoftware = false
     /// The log texts that identify this kind.
     var patterns: [String] = []
     /// The texts in frames that identify this feature.

@@ -70,7 +70,7 @@ extension FailureKind {
     private static let fields = [
         "title", "role", "survives", "alive", "raised", "waits", "announces", "like", "meaning",
         "remedy", "guess", "outlook", "host", "codes", "finds", "samples", "source", "variants",
-        "frames", "trends",
+        "frames", "trends", "software",
     ]
 
     fileprivate init?(_ id: String, _ reader: YAMLReader, after earlier: [FailureKind]) {
@@ -102,6 +102,7 @@ extension FailureKind {
         isSurvivable = flag("survives") || isGeneral
         (isSeenAlive, needsException) = (flag("alive"), flag("raised"))
         (isWait, announces) = (flag("waits"), flag("announces"))
+        isOfSoftware = flag("software")
         isGuess = model?.isGuess ?? flag("guess")
         hostFacts =
             model?.hostFacts ?? fields["host"]?.list(of: "facts")?.compactMap {

@@ -18,6 +18,7 @@
 #   raised    true if the text counts only in an exception or an abort, because engines also log it as a warning
 #   waits     true if the rank has waited for others. A rank that is behind in its load is then named in its place
 #   announces true if the line stands above a traceback that the engine survives
+#   software  true if a request or a setting causes it in an engine that serves. Such a crash counts against no node
 #   guess     true if the text has several meanings, or the meaning is inferred. Give each one, and what tells them apart
 #   outlook   whether another start can succeed. Set it only if the text has one meaning:
 #               mayHeal         the default
@@ -758,6 +759,7 @@ EJ0001:
 buffer-too-small:
   title: HCCL_BUFFSIZE is too small
   role: cause
+  software: true
   meaning: >-
     the exchange of tokens between the experts needs a larger communication buffer. The line says how large it must be
   remedy: >-
@@ -773,6 +775,7 @@ buffer-too-small:
 dispatch-tokens:
   title: the exchange between experts refuses the size of a batch
   role: cause
+  software: true
   guess: true
   meaning: >-
     a rank has more tokens in its batch than the dispatch was set up for. Or the ranks disagree about the size of the
@@ -851,6 +854,7 @@ weights-memory:
 cache-full:
   title: the KV cache is full
   role: cause
+  software: true
   meaning: the running requests need more tokens than the pool of the KV cache has. The die itself may have free memory
   remedy: >-
     lower --max-running-requests or --chunked-prefill-size, or limit the length of requests. If the die has free memory,
@@ -879,6 +883,7 @@ retractions:
 npu-memory:
   title: out of memory on the NPU
   role: cause
+  software: true
   meaning: >-
     the memory of the die is too small for weights, cache and communicators, or another process uses a part of it
   remedy: >-
@@ -1024,6 +1029,7 @@ allocator-kernel:
 kernel-address:
   title: a kernel failed on the die, because it used an address out of range
   role: cause
+  software: true
   guess: true
   meaning: >-
     the kernel read or wrote outside its buffer. Mostly software or settings are the reason: an input that the kernel
@@ -1118,6 +1124,7 @@ kernel-timeout:
 captured-stream:
   title: an operation is not allowed while a graph is captured
   role: cause
+  software: true
   meaning: >-
     the engine captured a graph, and an operation waited for the same stream meanwhile. Mostly this is a fault of the
     software. If memory ran out just before (207001), that is the reason
@@ -1720,6 +1727,7 @@ cache-transfer-corrupted:
 cache-leak:
   title: the count of the pages of the KV cache is wrong
   role: cause
+  software: true
   survives: true
   alive: true
   meaning: >-
@@ -1784,6 +1792,7 @@ router-worker-fails:
 out-of-step:
   title: a rank received another message than it expected
   role: cause
+  software: true
   guess: true
   meaning: >-
     the ranks run different collective operations. Either their settings or versions differ, or a fault of SGLang has
@@ -2408,6 +2417,7 @@ error-line:
 exception:
   title: the engine raised an exception
   role: unknown
+  software: true
   alive: true
   meaning: glm-agent does not know this exception. Its message and its frame are the best information
   remedy: >-

@@ -57,6 +57,12 @@ extension ReplicatedState {
     /// Whether the engines that take traffic can answer a request.
     public var isServing: Bool { workers.canServe }
 
+    /// The instances that take traffic, if they have other roles than the deployment. Otherwise it is empty.
+    public var formerLayout: [Instance] {
+        let roles = deployment?.profile.roles.map(\.role) ?? []
+        return workers.contains { !roles.contains($0.role) } ? instances.filter(\.takesTraffic) : []
+    }
+
     /// The group whose successor loads on the nodes that this group has lent for a change.
     public func borrower(from lender: GroupName) -> GroupName? {
         guard plan?.unplaced(lender) != nil, case .preempted = record(of: lender).lastEnd else {

@@ -11,9 +11,19 @@ extension ReplicatedState {
     public func restartRule(of group: GroupName) -> RestartRule {
         let series = record(of: group).series
         guard series.count > 0 else { return .served }
+        let suspects = series.failures.last.map { suspicion(at: $0.time).suspects } ?? []
         return series.rule(
-            on: plan?.group(group)?.nodes ?? [], budget: timing.restartBudget,
+            on: plan?.group(group)?.nodes ?? [], suspects: suspects, budget: timing.restartBudget,
             mayGiveUp: mayGiveUp(group))
+    }
+
+    /// Whether a launch of the group has failed under the revision in force, and none has served steadily since.
+    func hasFailed(_ group: GroupName) -> Bool {
+        let record = record(of: group)
+        guard record.failures > 0, let failure = record.lastFailure,
+            let since = revisions.last?.time
+        else { return false }
+        return failure.time > since
     }
 
     /// Only two things are ever given up: a launch that has never served, and the order to replace an instance that
@@ -31,25 +41,29 @@ extension ReplicatedState {
         }
     }
 
-    /// The nodes to which the failures of a group point.
-    func suspects(of group: GroupName) -> [NodeID] {
-        record(of: group).series.suspects(mayGiveUp: mayGiveUp(group))
+    public func suspicion(at time: WallTime) -> Suspicion {
+        Suspicion(groups.map(\.series), at: time)
     }
 
     /// Changes the failures of a group, and taints the nodes to which they then point.
-    private mutating func changeSeries(
+    mutating func changeSeries(
         of group: GroupName, at time: WallTime, _ change: (inout FailureSeries) -> Void
     ) {
-        let before = suspects(of: group)
+        let before = suspicion(at: time)
         update(group) { change(&$0.series) }
-        taints.removeAll { $0.cause == .failures(of: group) && before.contains($0.node) }
-        for node in suspects(of: group) {
-            taint(node, .failures(of: group), at: time, for: FailureSeries.memory)
+        let after = suspicion(at: time)
+        removeSuspicions(at: time) {
+            before.suspects.contains($0.node) && !after.suspects.contains($0.node)
+        }
+        for node in after.suspects
+        where after.points[node, default: 0] > before.points[node, default: 0] {
+            suspect(node, of: group, at: time)
         }
     }
 
     mutating func countFailure(of old: Instance, _ cause: EndCause, at time: WallTime) {
         update(old.name) { $0.failures += 1 }
+        if judgesChange(old) { update(old.name) { $0.trialFailures += 1 } }
         // A request may end an engine before the leader has seen that it serves.
         let hadRequests =
             old.takesTraffic || old.isEjected
@@ -65,9 +79,14 @@ extension ReplicatedState {
         guard let steady = instance(id) else { return }
         update(id.group) {
             $0.failures = 0
+            $0.trialFailures = 0
+            $0.failedBeforeChange = false
             $0.series.settle()
         }
-        taints.removeAll { $0.isSuspicion && steady.role.isEngine && steady.has($0.node) }
+        if steady.role.isEngine {
+            for index in groups.indices { groups[index].series.ruleOut(steady.nodes) }
+            taints.removeAll { $0.endsWithService(at: stamp.time) && steady.has($0.node) }
+        }
         note(stamp, .settled(id.group, id.generation))
     }
 
@@ -96,7 +115,10 @@ extension ReplicatedState {
 
     /// Lets all groups start at once, after a new deployment or an order of the operator.
     mutating func reviveAll() {
-        for index in groups.indices { groups[index].revive() }
+        for index in groups.indices {
+            groups[index].revive()
+            groups[index].trialFailures = 0
+        }
     }
 
     /// The other ranks may end before the leader knows that a node is lost. That is no failure of the engine.
@@ -112,6 +134,7 @@ extension ReplicatedState {
             update(old.id) { $0.stage = .ended(cause.reason) }
             update(old.name) {
                 $0.failures -= 1
+                $0.trialFailures = max($0.trialFailures - 1, 0)
                 ($0.lastEnd, $0.isGivenUp) = (cause.reason, false)
                 $0.lastFailure?.cause = cause
             }

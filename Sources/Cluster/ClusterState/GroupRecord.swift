@@ -31,6 +31,10 @@ public struct GroupRecord: Hashable, Sendable {
 
     /// The fingerprints of the errors that the doctor's checks found while the group served. They block no launch of it.
     public var harmlessErrors: [String] = []
+    /// Whether it was failing when an operator changed the deployment, and has not served steadily since.
+    public var failedBeforeChange = false
+    /// Its failures in a row that the change on trial may have caused.
+    public var trialFailures = 0
 
     public init(name: GroupName) {
         self.name = name
@@ -46,6 +50,9 @@ public struct GroupRecord: Hashable, Sendable {
     public var failureOfLatest: GroupFailure? {
         !hasCurrent && lastFailure?.generation == generation ? lastFailure : nil
     }
+
+    /// Whether it fails for reasons of its own, so that no change waits for it.
+    public var isFailing: Bool { failedBeforeChange || failures > 1 }
 
     /// Forgets the failures, so that the group starts at once.
     mutating func revive() { (failures, series, isGivenUp) = (0, FailureSeries(), false) }

@@ -89,6 +89,8 @@ public struct Instance: Hashable, Sendable {
     public internal(set) var pairing = Pairing()
     /// How often it was ejected.
     public internal(set) var ejections = 0
+    /// Whether it has given a right answer to a test request.
+    public internal(set) var hasPassed = false
 
     public var name: GroupName { id.group }
     public var generation: Generation { id.generation }

@@ -15,9 +15,9 @@ public struct LedgerEvent: Codable, Hashable, Sendable {
         case rolloutAtOnce(profile: String)
         /// The wanted revision does not fit or does not start, so its fallback runs.
         case fellBack(revision: UInt64, profile: String, wanted: UInt64)
-        /// The fallback did not serve either, so the wanted revision is tried again.
+        /// The fallback ends, and the wanted revision runs again.
         case retried(revision: UInt64, profile: String, wanted: UInt64)
-        /// The first generation of a revision has failed, so the deployment before it is in force again.
+        /// A revision has failed before it was good, so the last good one is in force again.
         case undone(revision: UInt64, returnsTo: UInt64, InstanceID, EndReason)
         /// The generation continues until its successor serves or its requests have finished.
         case retired(InstanceID, EndReason)

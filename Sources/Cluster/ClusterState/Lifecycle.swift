@@ -212,13 +212,6 @@ extension ReplicatedState {
         var short = cause
         short.logTail = cause.quotedLog
         note(stamp, .ended(id.group, id.generation, short))
-        // A change is undone if its first instance fails before it gets any request.
-        let isUntried = old.role == .router ? !old.hasServed : old.isPending
-        if cause.isFailure, old.isCurrent, isUntried, old.revision == revision,
-            dependsOnUnprovenChange(old.assignment)
-        {
-            undo(failed: id, cause.reason, stamp)
-        }
     }
 
     /// Opens the record of a restart. A removed group has none.

@@ -97,7 +97,8 @@ extension ReplicatedState {
     private mutating func releaseAll(_ stamp: Stamp) {
         release(maintenance?.turns ?? [], stamp)
         if maintenance?.fallback != nil, isFallback, let wanted = wantedRevision {
-            apply(.apply(wanted.deployment), stamp)
+            // `FallbackRules` continues the fallback if the wanted deployment does not fit.
+            add(wanted.deployment, by: .retry(of: wanted.number), Strategy(), stamp)
         }
         maintenance?.fallback = nil
     }

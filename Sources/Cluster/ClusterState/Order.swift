@@ -20,6 +20,9 @@ public enum Order: Hashable, Sendable {
     case uncordon(NodeID)
     case members(MembersOrder)
     case maintain(MaintenanceOrder)
+    /// Without a time, the pause lasts until `resume`.
+    case pause(for: Duration?)
+    case resume
     /// Records an order that changes no agreed state, such as a drill.
     case record(RecordedOrder)
 }
@@ -91,6 +94,8 @@ extension ReplicatedState {
         case .cordon(let node, let kind, let strategy): cordon(node, kind, strategy, stamp)
         case .uncordon(let node): uncordon(node, stamp)
         case .maintain(let order): apply(order, stamp)
+        case .pause(let time): pause(for: time, stamp)
+        case .resume: resume(stamp)
         case .record(let order): note(stamp, .ordered(order))
         }
         return nil

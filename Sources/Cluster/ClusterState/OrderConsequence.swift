@@ -60,7 +60,7 @@ extension ReplicatedState {
         case .members(.invite(let node, let token)): .invite(node.node, expires: token.expires)
         case .members(.uninvite(let node)): .uninvite(node)
         case .members(.revoke(let node)): .revoke(node)
-        case .members(.lead), .record, .maintain: .done
+        case .members(.lead), .record, .maintain, .pause, .resume: .done
         }
     }
 

@@ -85,6 +85,8 @@ private struct Table: Sendable {
         row("wanted", \.isWanted),
         row("plan", \.plan) { $0?.validationError },
         row("maintenance", \.maintenance),
+        row("pause", \.pause),
+        row("fallback", \.fallback) { counterError(UInt64(truncatingIfNeeded: $0.failedReturns)) },
         row("term", \.electedTerm),
         row("leader", \.restartLedger.leader),
         row("present", \.present),

@@ -20,7 +20,8 @@ extension ReplicatedState {
                 number: revision.number, time: revision.time,
                 author: .undo(of: failed, id, reason.withoutEngineText),
                 deployment: revision.deployment, strategy: revision.strategy,
-                isProven: revision.isProven, rightAnswers: revision.rightAnswers)
+                isProven: revision.isProven, rightAnswers: revision.rightAnswers,
+                isGood: revision.isGood)
         }
         return state
     }

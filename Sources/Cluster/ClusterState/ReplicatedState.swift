@@ -20,6 +20,8 @@ public struct ReplicatedState: Hashable, Sendable {
     /// Sorted by node.
     public internal(set) var taints: [Taint] = []
     public internal(set) var maintenance: Maintenance?
+    public internal(set) var pause: Pause?
+    public internal(set) var fallback = FallbackRecord()
     public internal(set) var roster = Roster()
     /// The newest term whose leader is known; 0 before the first.
     public internal(set) var electedTerm: UInt64 = 0

@@ -1,6 +1,6 @@
-// Each change of the deployment is a revision. The file of the first leader seeds revision 1, and an operator makes
-// the next one. The leader makes one only for a fallback that the operator has named, for the way back from a fallback
-// that fails, and to undo a change. A revision is *proven* when all its roles have served.
+// Each change of the deployment is a revision. The file of the first leader seeds revision 1. After that, only an operator or a
+// rollback changes what is *wanted*. A fallback and the return from it are revisions too, but they stand for the wanted one.
+// A revision is *proven* when all its roles have served, and *good* when they have given right answers for `settle_after`.
 // The state keeps the newest revisions, and every revision that a group still runs.
 
 public import Base
@@ -18,9 +18,9 @@ public struct Revision: Hashable, Sendable {
         case order(Requester?)
         /// The leader, because this revision did not fit on the usable nodes, or kept failing on them.
         case fallback(of: UInt64)
-        /// The leader, because the fallback of this revision did not serve either.
+        /// The leader, to return from the fallback of this revision.
         case retry(of: UInt64)
-        /// The cluster, because the first generation of this revision has failed.
+        /// The cluster, because this revision has failed before it was good.
         case undo(of: UInt64, InstanceID, EndReason)
     }
 
@@ -35,6 +35,7 @@ public struct Revision: Hashable, Sendable {
     public internal(set) var isProven = false
     /// Its answer to each ``TestQuestion``, which is empty while it is not known. Nil until it has passed a test.
     public internal(set) var rightAnswers: [TestQuestion.Gist]?
+    public internal(set) var isGood = false
 }
 
 extension ReplicatedState {
@@ -48,39 +49,44 @@ extension ReplicatedState {
     /// The number of the revision in force. 0 before the first one.
     public var revision: UInt64 { revisions.isEmpty ? 0 : revisions[revisions.count - 1].number }
 
-    /// The newest revision that is no fallback, and was not undone. It is the one in force unless a fallback runs.
-    public var wantedRevision: Revision? { wanted(upTo: revision) }
-
-    private func wanted(upTo number: UInt64) -> Revision? {
-        revisions.last { $0.number <= number && !isFallback($0) && !isUndone($0) }
+    /// The revision of the last order or rollback.
+    public var wantedRevision: Revision? {
+        guard let last = revisions.last else { return nil }
+        let number: UInt64 =
+            switch origin(of: last) {
+            case .fallback(let wanted), .retry(let wanted): wanted
+            case .file, .order, .undo: last.number
+            }
+        return revisions.last { $0.number == number }
     }
 
-    /// The revisions that are in force or wanted, now or after the undoing of a change.
+    /// The revision that a rollback restores. While none is good yet, it is the last one that served before the wanted one.
+    public var lastGood: Revision? {
+        if let good = revisions.last(where: { $0.isGood && !isFallback($0) }) { return good }
+        let wanted = wantedRevision?.number ?? 0
+        return revisions.last { $0.isProven && $0.number < wanted && !isFallback($0) }
+    }
+
     private var neededRevisions: [UInt64] {
-        [revision, provenRevision].flatMap { [$0, wanted(upTo: $0)?.number ?? 0] }
-    }
-
-    /// The undoing of a change takes back all revisions after the proven one.
-    private func isUndone(_ revision: Revision) -> Bool {
-        for later in revisions where later.number >= revision.number {
-            if case .undo = later.author, later.number > revision.number { return true }
-            if later.isProven { return false }
-        }
-        return false
+        [revision, provenRevision, wantedRevision?.number ?? 0, lastGood?.number ?? 0]
     }
 
     /// Whether the revision in force is a fallback.
     public var isFallback: Bool { revisions.last.map(isFallback) == true }
 
-    /// The undoing of a change may return to a fallback.
-    private func isFallback(_ revision: Revision) -> Bool {
-        switch revision.author {
-        case .fallback: true
-        case .file, .order, .retry: false
-        case .undo:
-            revisions.last { $0.number < revision.number && $0.deployment == revision.deployment }
-                .map(isFallback) == true
-        }
+    func isFallback(_ revision: Revision) -> Bool {
+        if case .fallback = origin(of: revision) { true } else { false }
+    }
+
+    /// The author. A rollback of 2.0.0 may have restored a fallback, and then counts as that one.
+    private func origin(of revision: Revision) -> Revision.Author {
+        guard case .undo = revision.author,
+            let restored = revisions.last(where: {
+                $0.number < revision.number && $0.deployment == revision.deployment
+            }),
+            case .fallback(let wanted) = origin(of: restored)
+        else { return revision.author }
+        return .fallback(of: wanted)
     }
 
     /// The deployment of a revision. Nil if the state does not keep it.
@@ -98,17 +104,6 @@ extension ReplicatedState {
         return zip(answers, TestQuestion.all).map { $0 == $1.knownAnswer ? $0 : [] }
     }
 
-    /// Whether test requests have shown that they suit the launch of an instance. A fallback of the same weights counts too,
-    /// because no operator watches its first start.
-    public func isTestable(_ instance: Instance) -> Bool {
-        let own = deployment(ofRevision: instance.revision)
-        return revisions.reversed().contains {
-            $0.rightAnswers != nil
-                && ($0.number == instance.revision || $0.deployment.runsTheSame(instance.assignment)
-                    || isOwnRevision && $0.deployment.modelPath == own?.modelPath)
-        }
-    }
-
     /// The newest revision that has served with all its roles. 0 if there is none.
     public var provenRevision: UInt64 { revisions.last(where: \.isProven)?.number ?? 0 }
 
@@ -123,6 +118,7 @@ extension ReplicatedState {
     public func orders(within allowance: Allowance) -> Allowance {
         let current = [
             deployment, wantedRevision?.deployment, deployment(ofRevision: provenRevision),
+            lastGood?.deployment,
         ]
         return allowance.forOrders(current: current.compactMap { $0 }, rollbacks: liveDeployments)
     }
@@ -130,7 +126,7 @@ extension ReplicatedState {
     /// The strategy of the revision in force.
     var strategy: Strategy { revisions.last?.strategy ?? Strategy() }
 
-    /// Whether the leader has made the revision in force to restore the service.
+    /// Whether the leader has made the revision in force, for a fallback or the return from one.
     var isOwnRevision: Bool {
         if case .retry = revisions.last?.author { true } else { isFallback }
     }
@@ -153,38 +149,6 @@ extension ReplicatedState {
             && deployment(ofRevision: provenRevision).map { !$0.runsTheSame(group) } ?? false
     }
 
-    /// The newest revision that is neither a fallback nor the way back from one. These keep what it has changed.
-    private var lastChange: Revision? {
-        revisions.last {
-            switch $0.author {
-            case .fallback, .retry: false
-            case .file, .order, .undo: true
-            }
-        }
-    }
-
-    /// Whether a group of a fallback, or of the way back from one, has a launch from that change which has never served.
-    private func keeps(_ change: Revision, in group: Assignment) -> Bool {
-        guard let proven = deployment(ofRevision: provenRevision) else { return false }
-        let fallbacks = proven.fallbacks.indices.compactMap(proven.fallingBack)
-        // Only failed engines lead to the fallback again, so a router that cannot start must do that by itself.
-        return !fallbacks.contains { $0.runsTheSame(group) }
-            && (change.number > provenRevision
-                || group.role == .router
-                    && !revisions.contains { $0.isProven && $0.deployment == change.deployment })
-    }
-
-    /// Whether the change is undone if this group cannot start. It is if the change has altered the launch of the group, and
-    /// no group of its role gets requests with the new one.
-    func dependsOnUnprovenChange(_ group: Assignment) -> Bool {
-        guard isChanged(group), let change = lastChange, case .order = change.author,
-            !change.strategy.isAtOnce, change.number == revision || keeps(change, in: group)
-        else { return false }
-        return !current.contains {
-            $0.takesTraffic && $0.revision == revision && $0.role == group.role
-        }
-    }
-
     // MARK: - New revisions
 
     /// The first deployment, from the file of that node.
@@ -205,42 +169,23 @@ extension ReplicatedState {
         var old = deployment
         old?.policy = new.policy
         let continues = old == new && provenRevision != revision && !wanted.isAtOnce
+        let fallback = keepsFallback(new) ? deployment?.profile : nil
+        markFailingGroups()
         add(new, by: .order(stamp.askedBy), continues ? strategy : wanted, stamp)
+        forgetStops(outside: new)
         reviveAll()
+        stay(on: fallback, stamp)
         return nil
     }
 
-    /// Changes to a fallback, or back from one. Nothing serves, so all groups change at once. The pauses between their starts
-    /// go on growing.
-    mutating func switchOver(to new: Deployment, by author: Revision.Author, _ stamp: Stamp) {
-        hurry { _ in true }
-        add(new, by: author, .atOnce, stamp)
-        for index in groups.indices {
-            (groups[index].series, groups[index].isGivenUp) = (FailureSeries(), false)
-        }
-    }
-
-    /// Changes to a fallback while the cluster serves, so that the groups finish their requests.
-    mutating func fallBack(to index: Int, _ stamp: Stamp) {
-        guard let fallback = deployment?.fallingBack(to: index) else { return }
-        add(fallback, by: .fallback(of: revision), Strategy(), stamp)
-    }
-
-    /// Returns to the proven revision.
-    mutating func undo(failed: InstanceID, _ reason: EndReason, _ stamp: Stamp) {
-        guard let proven = deployment(ofRevision: provenRevision) else { return }
-        add(proven, by: .undo(of: revision, failed, reason), strategy, stamp)
-        reviveAll()
-    }
-
-    private mutating func add(
+    mutating func add(
         _ new: Deployment, by author: Revision.Author, _ strategy: Strategy, _ stamp: Stamp
     ) {
         let (number, name) = (revision + 1, new.profile.name)
         let event: LedgerEvent.Content =
             switch author {
             case .undo(let failed, let id, let reason):
-                .undone(revision: failed, returnsTo: provenRevision, id, reason)
+                .undone(revision: failed, returnsTo: lastGood?.number ?? 0, id, reason)
             case .fallback(let wanted): .fellBack(revision: number, profile: name, wanted: wanted)
             case .retry(let wanted): .retried(revision: number, profile: name, wanted: wanted)
             case .file, .order:
@@ -251,7 +196,6 @@ extension ReplicatedState {
                 number: number, time: stamp.time, author: author, deployment: new,
                 strategy: strategy))
         note(stamp, event)
-        forgetStops(outside: new)
         trimHistory()
     }
 
@@ -264,11 +208,7 @@ extension ReplicatedState {
     }
 
     private mutating func trimHistory() {
-        // It shows that a later undoing has returned to a fallback, and how far.
-        let fallback = revisions.last {
-            if case .fallback = $0.author { $0.isProven } else { false }
-        }
-        let inUse = Set(running.map(\.revision) + neededRevisions + [fallback?.number ?? 0])
+        let inUse = Set(running.map(\.revision) + neededRevisions)
         var bytes = 0
         let newest = revisions.suffix(Self.historyLimit).reversed().prefix {
             bytes += $0.deployment.encoded.count

@@ -39,7 +39,7 @@ public struct Taint: Codable, Hashable, Sendable {
     public enum GateResult: String, Codable, Hashable, Sendable {
         /// The group cannot start with it.
         case error
-        /// The group cannot start, and the finding is between its nodes.
+        /// The group cannot start, and the finding is between its nodes. Only 2.0.0 sets this.
         case guess
         /// The start may fail.
         case risk
@@ -60,6 +60,10 @@ public struct Taint: Codable, Hashable, Sendable {
     public internal(set) var since: WallTime
     /// Nil if it lasts until an operator removes it, while its node is away, or as long as its finding.
     public internal(set) var until: WallTime?
+    /// For `failures`: how often the node has had this taint before.
+    var repeats: Int?
+    /// For `gate`: the shard whose processes do not end. The taint lasts as long as they do.
+    public internal(set) var stuckShard: ShardID?
 
     public var effect: Effect {
         guard case .order(let cordon, _) = cause else {
@@ -88,12 +92,23 @@ public struct Taint: Codable, Hashable, Sendable {
         }
     }
 
+    /// Whether an engine that serves steadily on the node refutes it.
+    func endsWithService(at time: WallTime) -> Bool {
+        isSuspicion && stuckShard == nil && isInForce(at: time)
+    }
+
     public var impairment: Impairment? {
         if case .impaired(let found) = cause { found } else { nil }
     }
 
     /// Whether a group had better borrow nodes, or fall back, than start on the node.
     var isAvoided: Bool { isSuspicion || [.unfit, .fault].contains(impairment?.level) }
+
+    /// Whether it is known that no engine can start on the node.
+    var isProof: Bool {
+        if case .gate(_, _, .error) = cause { return true }
+        return [.unfit, .fault].contains(impairment?.level)
+    }
 
     /// Whether a free node is better, and nothing more follows.
     var isRisk: Bool {
@@ -146,11 +161,46 @@ extension ReplicatedState {
 
     /// Adds a taint, or replaces the one with its key.
     mutating func taint(
-        _ node: NodeID, _ cause: Taint.Cause, at time: WallTime, for duration: Duration? = nil
+        _ node: NodeID, _ cause: Taint.Cause, at time: WallTime, for duration: Duration? = nil,
+        repeats: Int? = nil, stuckShard: ShardID? = nil
     ) {
         guard roster.contains(node) || !roster.isAgreed else { return }
-        let taint = Taint(node: node, cause: cause, since: time, until: duration.map { time + $0 })
+        let taint = Taint(
+            node: node, cause: cause, since: time, until: duration.map { time + $0 },
+            repeats: repeats, stuckShard: stuckShard)
         taints.put(taint, sortedBy: \.key)
+    }
+
+    /// The shard whose processes do not end on a node.
+    public func stuckShard(on node: NodeID) -> ShardID? {
+        taints.first { $0.node == node && $0.stuckShard != nil }?.stuckShard
+    }
+
+    // MARK: - Suspects
+
+    /// The taint of a suspect doubles its time so often.
+    private static let repeatLimit = 4
+
+    /// Sets or renews the taint of a suspect. It lasts twice as long each time that it returns.
+    mutating func suspect(_ node: NodeID, of group: GroupName, at time: WallTime) {
+        var repeats = 0
+        for old in taints where old.node == node {
+            guard case .failures = old.cause else { continue }
+            let earlier = min(max(old.repeats ?? 0, 0), Self.repeatLimit)
+            repeats = old.isInForce(at: time) ? earlier : min(earlier + 1, Self.repeatLimit)
+            taints.removeAll { $0 == old }
+        }
+        taint(
+            node, .failures(of: group), at: time, for: FailureSeries.memory * (1 << repeats),
+            repeats: repeats)
+    }
+
+    /// An expired taint stays, because it makes the next one longer.
+    mutating func removeSuspicions(at time: WallTime, where isSelected: (Taint) -> Bool) {
+        taints.removeAll {
+            guard case .failures = $0.cause else { return false }
+            return $0.isInForce(at: time) && isSelected($0)
+        }
     }
 
     // MARK: - Nodes that flap
@@ -173,8 +223,12 @@ extension ReplicatedState {
         // A series of losses ends when the node has stayed for longer than the longest wait.
         let memory = timing.returnHold(afterLosses: .max)
         func isOver(_ taint: Taint) -> Bool {
-            if case .losses = taint.cause { return !taint.isInForce(at: time, margin: memory) }
-            return !taint.isInForce(at: time)
+            switch taint.cause {
+            case .losses: !taint.isInForce(at: time, margin: memory)
+            case .failures:
+                !taint.isInForce(at: time, margin: FailureSeries.memory * (1 << Self.repeatLimit))
+            default: !taint.isInForce(at: time)
+            }
         }
         if taints.contains(where: isOver) { taints.removeAll(where: isOver) }
     }

@@ -28,6 +28,7 @@ extension Order {
         switch self {
         case .scale(let counts, _):
             counts.allSatisfy { RoleCount.range.contains($0.groups) } ? nil : .counterTooHigh
+        case .pause(let time?): Timing.durationRange.contains(time) ? nil : .counterTooHigh
         case .members(.add(let node)), .members(.invite(let node, _)): node.validationError
         default: nil
         }

@@ -27,6 +27,11 @@ public struct Candidate: Hashable, Sendable {
     public private(set) var eligibility: Eligibility
     /// Whether a free eligible node should take its ranks. Nothing else follows, unlike for an avoided node.
     public var isSecondChoice = false
+    /// How much speaks against the node. A rank leaves it for a free node with a lower penalty.
+    public var penalty = 0
+
+    /// The penalty of a node on which no engine can start. A suspicion is always lower.
+    public static let unfitPenalty = 1_000_000
 
     public init(
         node: NodeID, address: String, superPod: String? = nil, eligibility: Eligibility = .eligible
@@ -44,10 +49,20 @@ public struct Candidate: Hashable, Sendable {
         return changed
     }
 
+    /// A node with a lower value is better.
+    var preference: (Int, Int, Int) {
+        (eligibility == .avoided ? 1 : 0, penalty, isSecondChoice ? 1 : 0)
+    }
+
     var rank: PlannedRank { PlannedRank(node: node, address: address) }
 }
 
 extension [Candidate] {
+    /// These candidates, of which the avoided ones with at least this penalty are unusable.
+    public func excluding(fromPenalty limit: Int) -> [Candidate] {
+        map { $0.eligibility == .avoided && $0.penalty >= limit ? $0.with(.unusable) : $0 }
+    }
+
     /// These candidates with one eligibility replaced by another.
     public func treating(_ old: Candidate.Eligibility, as new: Candidate.Eligibility) -> [Candidate]
     {

@@ -33,7 +33,7 @@ struct PlacementSearch {
     /// The devices of each group, one bit for each.
     private let devices: [UInt64]
     /// The known super pods in the order of the candidates. If none is known, there is one without a name. A candidate
-    /// whose super pod is unknown is a member of all.
+    /// whose super pod is unknown is a member of all. The best members come first.
     private let pods: [(name: String?, members: [Int])]
 
     /// Limits the search, because the number of combinations grows exponentially with the number of groups.
@@ -49,9 +49,13 @@ struct PlacementSearch {
         let members = Dictionary(grouping: candidates.indices) { candidates[$0].superPod }
         let unknown = members[nil] ?? []
         let names = candidates.compactMap(\.superPod).uniqued
+        func ranked(_ nodes: [Int]) -> [Int] {
+            nodes.sorted().sorted { candidates[$0].preference < candidates[$1].preference }
+        }
         pods =
             names.isEmpty
-            ? [(nil, unknown)] : names.map { ($0, (members[$0, default: []] + unknown).sorted()) }
+            ? [(nil, ranked(unknown))]
+            : names.map { ($0, ranked(members[$0, default: []] + unknown)) }
     }
 
     /// A placement in which each group has all its nodes or none.
@@ -86,8 +90,8 @@ struct PlacementSearch {
         }
     }
 
-    var withoutAvoidedNodes: PlacementSearch {
-        PlacementSearch(shapes: shapes, candidates: candidates.treating(.avoided, as: .unusable))
+    func excluding(fromPenalty limit: Int) -> PlacementSearch {
+        PlacementSearch(shapes: shapes, candidates: candidates.excluding(fromPenalty: limit))
     }
 
     /// The ranks that can stay on their nodes. A group that has nodes comes before one that only had some.
@@ -190,41 +194,34 @@ struct PlacementSearch {
     private func nodes(for group: Int, among pod: [Int], _ placement: Placement) -> [Int]? {
         var holders = placement.holders[group]
         let isNew = holders.allSatisfy { $0 == nil }
-        var (first, second, avoided) = (pod[...], pod[...], pod[...])
-        func take(
-            _ eligibility: Candidate.Eligibility, onlyFirstChoice: Bool = false,
-            from rest: inout ArraySlice<Int>
-        ) -> Int? {
-            while let node = rest.popFirst() {
-                guard candidates[node].eligibility == eligibility,
-                    !(onlyFirstChoice && candidates[node].isSecondChoice), !holders.contains(node)
-                else {
-                    continue
-                }
-                if fits(group, beside: placement.groups[node]) { return node }
+        var rest = pod[...]
+        func bestFreeNode() -> Int? {
+            rest = rest.drop {
+                !candidates[$0].takesNewRanks || holders.contains($0)
+                    || !fits(group, beside: placement.groups[$0])
             }
-            return nil
+            return rest.first
         }
-        func takeFirstChoice() -> Int? { take(.eligible, onlyFirstChoice: true, from: &first) }
-        func takeEligible() -> Int? { takeFirstChoice() ?? take(.eligible, from: &second) }
         for case (let rank, let holder?) in holders.enumerated()
         where !candidates[holder].keepsRanks && !pod.contains(holder) {
             holders[rank] = nil
         }
         for rank in holders.indices where holders[rank] == nil {
-            guard let node = takeEligible() ?? take(.avoided, from: &avoided)
-            else { return nil }
+            guard let node = bestFreeNode() else { return nil }
             holders[rank] = node
         }
-        for case (let rank, let holder?) in holders.enumerated()
-        where !candidates[holder].keepsRanks {
-            holders[rank] = takeEligible() ?? holder
+        var nodes = holders.compactMap { $0 }
+        // A draining node is worse than all eligible ones, and better than the avoided ones.
+        func value(_ node: Int) -> (Int, Int, Int) {
+            candidates[node].eligibility == .draining ? (0, .max, 0) : candidates[node].preference
         }
-        for case (let rank, let holder?) in holders.enumerated()
-        where candidates[holder].isSecondChoice {
-            holders[rank] = takeFirstChoice() ?? holder
+        for rank in nodes.indices.sorted(by: { value(nodes[$0]) > value(nodes[$1]) }) {
+            guard value(nodes[rank]) > (0, 0, 0), let free = bestFreeNode(),
+                value(free) < value(nodes[rank])
+            else { break }
+            nodes[rank] = free
+            holders[rank] = free
         }
-        let nodes = holders.compactMap { $0 }
         return isNew ? nodes.sorted() : nodes
     }
 

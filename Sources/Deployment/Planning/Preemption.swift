@@ -17,11 +17,17 @@ struct Preemption {
             guard !wanted.contains(where: { search.canStart($0, in: placement) }),
                 let group = wanted.max(by: { claim(of: $0) < claim(of: $1) })
             else { continue }
-            // A node with errors is better than no node, because the launch gate examines it again.
-            let hasNodes = wanted.contains(where: placement.isPlaced)
-            let searches = [search.withoutAvoidedNodes] + (hasNodes ? [] : [search])
-            if let found = searches.lazy.compactMap({ [placement] in
-                place(group, in: placement, with: $0)
+            // The role looks for nodes that are not avoided, and then for better ones than it has. Any node is better than none.
+            let penalty =
+                wanted.filter(placement.isPlaced).compactMap {
+                    placement.holders[$0].compactMap { $0.map { search.candidates[$0].penalty } }
+                        .max()
+                }.min() ?? .max
+            let isSuspicion = penalty < Candidate.unfitPenalty
+            if let found = [0, penalty].lazy.compactMap({ [placement] in
+                place(
+                    group, in: placement, with: search.excluding(fromPenalty: $0),
+                    sparesLoads: isSuspicion)
             }).first {
                 placement = found
             }
@@ -29,13 +35,17 @@ struct Preemption {
     }
 
     /// The placement in which the group has nodes. Only groups whose nodes it takes lose theirs.
-    private func place(_ group: Int, in before: Placement, with search: PlacementSearch)
+    private func place(
+        _ group: Int, in before: Placement, with search: PlacementSearch, sparesLoads: Bool
+    )
         -> Placement?
     {
         let own = kept.holders[group].map { $0.flatMap { search.isUsable($0) ? $0 : nil } }
         var freed = before
         freed.release(group)
-        let victims = victims(for: group, in: before)
+        let victims = victims(for: group, in: before).filter {
+            !sparesLoads || activity(of: $0) != .loading
+        }
         for count in 0...victims.count {
             if count > 0 { freed.release(victims[count - 1]) }
             var placement = freed

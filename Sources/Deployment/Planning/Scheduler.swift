@@ -169,7 +169,7 @@ private struct Draft {
             candidates[$0].eligibility == .eligible && collision(on: $0) == nil
         }[...]
         for (index, held) in held.enumerated() {
-            let stays = held.map { candidates[$0].keepsRanks } == true
+            let stays = held.map { keepsRouter(candidates[$0]) } == true
             guard let node = stays ? held : free.popFirst() ?? held else {
                 let shortage = PlanFailure.notEnoughNodes(
                     needed: router.groups, usable: plan.routers.count)
@@ -184,6 +184,12 @@ private struct Draft {
             plan.groups.append(
                 Assignment(.router, index, on: rank, http: endpoint(host, router.port)))
         }
+    }
+
+    /// What speaks against the engines of a node does not move a router that runs there, because a move cuts requests.
+    private func keepsRouter(_ candidate: Candidate) -> Bool {
+        guard candidate.eligibility == .avoided else { return candidate.keepsRanks }
+        return holdings.routers.running.contains { $0.rank(of: candidate.node) != nil }
     }
 
     /// The collision between a router and the engines of a node.

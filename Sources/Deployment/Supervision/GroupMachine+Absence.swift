@@ -25,7 +25,7 @@ extension GroupMachine {
         doubtedSince = silent == nil ? nil : doubtedSince ?? now
         if let master, master.absentSince == nil, let report = master.report, report.state == .ready
         {
-            suspectedSince = nil
+            suspectedSince = report.isHealthy ? nil : doubtedSince
             if let silent,
                 let decision = decideDoubtful(view, silent, isHealthy: report.isHealthy, at: now)
             {
@@ -38,13 +38,16 @@ extension GroupMachine {
         let suspected = suspectedSince ?? now
         suspectedSince = suspected
         noteLoads(view, at: now)
+        // A test that passes says more than the probe of a busy engine.
+        if case .sound = view.health, mayBeBusy { masterAnswered = now }
         if let answered = masterAnswered, now - answered < policy.stableView {
             answers.probesMaster = asks(at: now)
             return answers
         }
         let waits = absent.map {
             view.hasServed
-                ? servingWait(for: $0, suspected) : loadWait(for: $0, view, suspected, at: now)
+                ? servingWait(for: $0, view, suspected)
+                : loadWait(for: $0, view, suspected, at: now)
         }
         guard let wait = waits.min(by: { $0.gate < $1.gate }) else { return answers }
         guard wait.gate <= now else {
@@ -71,7 +74,7 @@ extension GroupMachine {
         // After this time, the agent of rank 0 has the result of a probe that began after the loss.
         let isReportNew = now >= doubted + policy.livenessInterval + policy.probeLimit
         if isHealthy, hasAnsweredSinceDoubt || isReportNew { return nil }
-        let limit = silent + policy.stableView
+        let limit = silent + patience(view)
         guard isHealthy || now < limit || !hasProbeFailed else {
             return end(EndCause(.nodeLost(lost.place)))
         }
@@ -79,6 +82,10 @@ extension GroupMachine {
         return waiting(
             view, for: lost, hasProbeFailed || !isHealthy ? .engineSilent : .probing, at: now)
     }
+
+    /// Whether only agents are gone, and the engine accepts connections. A busy engine fails its probes too, and nobody can
+    /// read its signs now.
+    private var mayBeBusy: Bool { doubtedSince == nil && isMasterLate }
 
     private var hasAnsweredSinceDoubt: Bool {
         guard let masterAnswered, let doubtedSince else { return false }
@@ -91,7 +98,7 @@ extension GroupMachine {
     ) -> GroupDecision {
         let limit = hasAnsweredSinceDoubt ? nil : doubtedSince.map { $0 + policy.doubtLimit }
         if let limit, now < limit { decideAgain(at: limit) }
-        let mayServe = !hasProbeFailed && limit.map { now < $0 } != false
+        let mayServe = mayBeBusy || !hasProbeFailed && limit.map { now < $0 } != false
         var decision = GroupDecision(
             view.hasServed && !mayServe ? .down : .degraded, .nodeAbsent(lost.node, kind),
             probesMaster: asks(at: now))
@@ -111,18 +118,20 @@ extension GroupMachine {
         var stalledFor: Duration?
     }
 
-    /// The waiting time for a generation that has served. If something accepts connections at rank 0 but does not
-    /// answer correctly, the engine is alive. Then it gets as much time as with a reachable agent. The result of a
+    /// The waiting time for a generation that has served. A refused connection proves that rank 0 has ended. The result of a
     /// running probe is awaited.
-    private func servingWait(for lost: RankView, _ suspected: Instant) -> Wait {
+    private func servingWait(for lost: RankView, _ view: GroupView, _ suspected: Instant) -> Wait {
         let since = max(lost.absentSince ?? suspected, suspected)
         let silent = max(since, masterAnswered ?? since)
         let gate =
             switch masterResult {
-            case .answers, .refused, .unreachable: silent + policy.stableView
-            case .starting, .failing, .erring, .idle: silent + policy.unresponsiveAfter
+            case _ where mayBeBusy: silent + max(view.load ?? .zero, policy.unresponsiveAfter * 5)
+            case .refused: silent + policy.stableView
+            case .answers, .unreachable: silent + patience(view)
+            case .starting, .failing, .erring, .idle:
+                silent + max(patience(view), policy.unresponsiveAfter)
             case nil:
-                max(silent + policy.stableView, (masterAsked ?? suspected) + policy.probeLimit * 2)
+                max(silent + patience(view), (masterAsked ?? suspected) + policy.probeLimit * 2)
             }
         return Wait(
             rank: lost, gate: gate, limit: gate,
@@ -139,7 +148,7 @@ extension GroupMachine {
         let since = max(lost.absentSince ?? suspected, suspected)
         let silent =
             max(since, lost.hostAnsweredAt ?? since)
-            + (view.isAwaited ? policy.stableView : policy.unresponsiveAfter)
+            + max(self.patience(view), view.isAwaited ? .zero : policy.unresponsiveAfter)
         let patience = stallLimit(of: view.ranks.filter { $0.absentSince == nil })
         let limit = max(movedAt ?? suspected, suspected) + patience
         let (gate, stalledFor) = (min(silent, limit), silent > limit ? patience : nil)
@@ -173,8 +182,10 @@ extension GroupMachine {
     /// The cause if this rank ended. An unreachable node counts as the cause only if that is possible: its host does
     /// not report that only the agent is gone, and it became unreachable recently. If the engine ran without it for
     /// longer, the node is not the cause.
-    func cause(of failed: RankView, absent: [RankView], at now: Instant) -> EndCause {
-        let limit = policy.unresponsiveAfter + policy.probeLimit
+    func cause(of failed: RankView, in view: GroupView, absent: [RankView], at now: Instant)
+        -> EndCause
+    {
+        let limit = max(policy.unresponsiveAfter, patience(view)) + policy.probeLimit
         let suspect = absent.first { rank in
             guard let since = rank.absentSince, now - since <= limit else { return false }
             return !rank.hostAnswers(at: now)

@@ -10,7 +10,7 @@ extension GroupMachine {
         ofHang stuck: RankView, in view: GroupView, absent: [RankView], at now: Instant
     ) -> EndCause {
         guard let blocked = view.ranks.blocked else {
-            return cause(of: stuck, absent: absent, at: now)
+            return cause(of: stuck, in: view, absent: absent, at: now)
         }
         return EndCause(
             .rankFailed(blocked.blockage, silentRank: stuck.problem), logTail: blocked.logTail)

@@ -16,7 +16,7 @@ public struct GroupMachine: Hashable, Sendable {
     /// What each rank had reported of its load at the last change.
     private var loads: [RankLoad] = []
     private(set) var movedAt: Instant?
-    private(set) var masterAnswered: Instant?
+    var masterAnswered: Instant?
     var masterAsked: Instant?
     /// The result of the last probe of rank 0. Nil before the first probe and while one is running.
     var masterResult: ProbeResult?
@@ -24,10 +24,17 @@ public struct GroupMachine: Hashable, Sendable {
     var suspectedSince: Instant?
     /// The nodes of this generation whose hosts have been silent.
     var silentNodes: Set<NodeID> = []
+    /// When the last silent host of this group or of a partner returned. It is the present while one is silent.
+    private var silentUntil: Instant?
+    private var wasSilent = false
+    /// Since when an obstacle on its node keeps a rank from starting.
+    private var obstructedSince: Instant?
     /// Since when the host of a rank is silent.
     var doubtedSince: Instant?
     /// Whether the last probe of rank 0 that has a result has failed.
     private(set) var hasProbeFailed = false
+    /// Whether rank 0 has accepted that probe, but has not generated its token in time.
+    private(set) var isMasterLate = false
     /// When to decide again if nothing happens before.
     public private(set) var nextDeadline: Instant?
 
@@ -39,6 +46,7 @@ public struct GroupMachine: Hashable, Sendable {
     public mutating func slept(for pause: Duration) {
         movedAt = movedAt.map { $0 + pause }
         suspectedSince = suspectedSince.map { $0 + pause }
+        silentUntil = silentUntil.map { $0 + pause }
         doubtedSince = doubtedSince.map { $0 + pause }
         masterAnswered = masterAnswered.map { $0 + pause }
         masterAsked = masterAsked.map { $0 + pause }
@@ -47,6 +55,10 @@ public struct GroupMachine: Hashable, Sendable {
     /// The result of a probe that the leader's own node made.
     public mutating func masterProbed(_ result: ProbeResult, at now: Instant) {
         masterResult = result
+        switch result {
+        case .starting, .failing, .erring: isMasterLate = true
+        case .answers, .idle, .refused, .unreachable: isMasterLate = false
+        }
         switch result {
         case .answers, .idle: (masterAnswered, hasProbeFailed) = (now, false)
         case .starting, .failing, .erring, .refused, .unreachable: hasProbeFailed = true
@@ -59,6 +71,23 @@ public struct GroupMachine: Hashable, Sendable {
 
     public mutating func decide(_ view: GroupView, at now: Instant) -> GroupDecision {
         nextDeadline = nil
+        let isSilent =
+            view.isPartnerSilent
+            || view.ranks.contains { $0.absentSince != nil && $0.isHostSilent(at: now) }
+        if isSilent || wasSilent { silentUntil = now }
+        wasSilent = isSilent
+        // The wait begins again when a node returns, because TCP needs time too.
+        let wait = max(policy.unresponsiveAfter, patience(view))
+        if let since = silentUntil, now >= since + wait { silentUntil = nil }
+        if let silentUntil { decideAgain(at: silentUntil + wait) }
+        var decision = decideByReports(view, at: now)
+        decision.awaitsNetwork = silentUntil != nil
+        return decision
+    }
+
+    func patience(_ view: GroupView) -> Duration { policy.timing.patience(forLoad: view.load) }
+
+    private mutating func decideByReports(_ view: GroupView, at now: Instant) -> GroupDecision {
         let absent = view.ranks.filter { $0.absentSince != nil }
         for rank in absent where rank.isHostSilent(at: now) { silentNodes.insert(rank.node) }
         if view.ranks.contains(where: \.hasFailed) {
@@ -66,9 +95,17 @@ public struct GroupMachine: Hashable, Sendable {
         }
         let view = view.withoutOverruledProbe
         if let stuck = view.ranks.first(where: { $0.report?.state == .unresponsive }) {
-            return end(cause(ofHang: stuck, in: view, absent: absent, at: now))
+            guard silentUntil != nil, stuck.report?.reason?.failsProbes == true else {
+                return end(cause(ofHang: stuck, in: view, absent: absent, at: now))
+            }
+            if !absent.contains(where: { $0.isHostSilent(at: now) }) {
+                return GroupDecision(.down, reason(ofSilent: stuck, in: view))
+            }
         }
-        if !absent.isEmpty { return decideAbsent(view, absent, at: now) }
+        guard absent.isEmpty else {
+            let decision = decideAbsent(view, absent, at: now)
+            return decision.answers == .no ? decision : decideByTests(view) ?? decision
+        }
         (suspectedSince, doubtedSince, hasProbeFailed) = (nil, nil, false)
         let master = view.ranks.first
         if let master, !master.hasReported {
@@ -90,6 +127,7 @@ public struct GroupMachine: Hashable, Sendable {
         let master = view.ranks.first?.report
         // A restarted agent may have found an engine that already serves.
         starting.answers = master?.isUnasked == true ? .unknown : .no
+        if let obstructed = decideObstructed(view, at: now) { return obstructed }
         guard master?.state == .loading, master?.reason != .deploymentUnknown,
             let stuck = view.ranks.laggard
         else {
@@ -109,6 +147,27 @@ public struct GroupMachine: Hashable, Sendable {
         guard warnAt <= now else { return starting }
         var decision = GroupDecision(.degraded, .stalled(stuck.place, stuck.report?.progress))
         decision.until = moved + patience
+        return decision
+    }
+
+    /// A rank that cannot start fails its generation, so that the group may try other nodes. Before the first load, an
+    /// operator may still be preparing the nodes.
+    private mutating func decideObstructed(_ view: GroupView, at now: Instant) -> GroupDecision? {
+        let rank = view.ranks.first { $0.report?.state == .waiting && $0.report?.reason != nil }
+        obstructedSince = rank == nil ? nil : obstructedSince ?? now
+        guard let rank, let obstructedSince, view.load != nil else { return nil }
+        let limit = obstructedSince + policy.obstacleLimit
+        if limit <= now { return end(EndCause(.rankFailed(rank.problem))) }
+        decideAgain(at: limit)
+        return nil
+    }
+
+    /// Nil unless the group fails its tests.
+    private mutating func decideByTests(_ view: GroupView) -> GroupDecision? {
+        guard let finding = view.health.finding else { return nil }
+        servingSince = nil
+        var decision = GroupDecision(.degraded, .failsTests(finding, isEjected: false))
+        decision.answers = finding.isSlow ? .yes : .no
         return decision
     }
 
@@ -137,12 +196,7 @@ public struct GroupMachine: Hashable, Sendable {
     private mutating func decideServing(_ view: GroupView, _ master: RankView, at now: Instant)
         -> GroupDecision
     {
-        if let finding = view.health.finding {
-            servingSince = nil
-            var decision = GroupDecision(.degraded, .failsTests(finding, isEjected: false))
-            decision.answers = finding.isSlow ? .yes : .no
-            return decision
-        }
+        if let failing = decideByTests(view) { return failing }
         let since = servingSince ?? now
         servingSince = since
         guard master.report?.isHealthy == true else {
@@ -173,7 +227,7 @@ public struct GroupMachine: Hashable, Sendable {
             }
         }
         let first = ended.min { ($0.failedAt, $0.rank) < ($1.failedAt, $1.rank) }
-        return end(cause(of: first ?? view.ranks[0], absent: absent, at: now))
+        return end(cause(of: first ?? view.ranks[0], in: view, absent: absent, at: now))
     }
 
     func end(_ cause: EndCause) -> GroupDecision {

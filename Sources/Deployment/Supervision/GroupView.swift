@@ -10,6 +10,10 @@ public struct GroupView: Hashable, Sendable {
     /// Whether no request is answered until this group serves.
     public var isAwaited = false
     public var health = Health.unknown
+    /// How long a load of the group takes. Nil if none was measured.
+    public var load: Duration?
+    /// Whether a group that it needs for an answer waits for a silent node.
+    public var isPartnerSilent = false
     /// The ranks in order.
     public var ranks: [RankView]
 
@@ -147,6 +151,8 @@ public struct GroupDecision: Hashable, Sendable {
     public var until: Instant?
     /// Whether the leader must probe the engine, because the agent of rank 0 cannot.
     public var probesMaster = false
+    /// Whether a node that is silent, or has just returned, may explain why the engine does not answer.
+    public var awaitsNetwork = false
 
     init(_ condition: GroupCondition, _ reason: GroupReason? = nil, probesMaster: Bool = false) {
         (self.condition, self.reason, self.probesMaster) = (condition, reason, probesMaster)

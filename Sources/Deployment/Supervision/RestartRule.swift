@@ -43,9 +43,10 @@ public struct FailureSeries: Codable, Hashable, Sendable {
         /// Whether test requests have ended it.
         let isTest: Bool
         let outlook: FailureKind.Outlook
-        /// The node that was first, and the same node if the logs show that the others only followed.
-        let firstNode: NodeID?
+        /// The node that the logs name. Nil if they name none, or several.
         let faultyNode: NodeID?
+        /// The nodes of which one may be at fault, if there is no `faultyNode`.
+        fileprivate(set) var possibleNodes: [NodeID]?
         /// Equal for two reports of the same failure. Nil for an accident, which says nothing about the next start.
         let signature: String?
 
@@ -53,19 +54,26 @@ public struct FailureSeries: Codable, Hashable, Sendable {
             (self.nodes, self.isStart, self.time) = (nodes, isStart, time)
             isTest = if case .canaryFailed = cause.reason { true } else { false }
             outlook = cause.diagnosis?.outlook ?? .mayHeal
-            // Test requests name a group, and no node. Only a log or a blocked process does that.
-            let namesNode = cause.diagnosis?.kind != FailureKind.notServing.id || nodes.count == 1
-            firstNode = namesNode ? cause.diagnosis?.node ?? cause.node : nil
-            faultyNode = namesNode ? cause.faultyNode : nil
+            let causes = cause.possibleNodes(among: nodes, isCrash: !isStart && !isTest)
+            faultyNode = causes.count == 1 ? causes[0] : nil
+            possibleNodes = causes.count > 1 ? causes : nil
             // Two loads that stall without a log line count as the same failure.
             signature = cause.diagnosis.map { $0.isAccident ? nil : $0.signature } ?? String()
+        }
+
+        fileprivate init(among nodes: [NodeID], at time: WallTime) {
+            self.nodes = nodes
+            self.time = time
+            possibleNodes = nodes
+            (isStart, isTest, outlook) = (true, false, .mayHeal)
+            (faultyNode, signature) = (nil, nil)
         }
 
         fileprivate func with(_ cause: EndCause) -> Failure {
             Failure(cause, on: nodes, isStart: isStart, at: time)
         }
 
-        fileprivate func isSame(as other: Failure) -> Bool {
+        func isSame(as other: Failure) -> Bool {
             signature != nil && signature == other.signature
         }
     }
@@ -86,7 +94,22 @@ public struct FailureSeries: Codable, Hashable, Sendable {
     public mutating func add(_ failure: Failure, isEngine: Bool) {
         count += 1
         failedStarts = failure.isStart ? failedStarts + 1 : 0
-        guard isEngine else { return }
+        if isEngine { remember(failure) }
+    }
+
+    /// The group cannot work, and one of these nodes may be the reason. No launch of its own has failed, so `count` stays.
+    public mutating func suspect(_ nodes: [NodeID], at time: WallTime) {
+        remember(Failure(among: nodes, at: time))
+    }
+
+    /// An engine has served steadily on these nodes. So they have not caused the failures that name no node.
+    public mutating func ruleOut(_ nodes: [NodeID]) {
+        for index in failures.indices {
+            failures[index].possibleNodes?.removeAll(where: nodes.contains)
+        }
+    }
+
+    private mutating func remember(_ failure: Failure) {
         failures.removeAll { failure.time - $0.time > Self.memory }
         failures = (failures + [failure]).suffix(Self.limit)
     }
@@ -114,10 +137,12 @@ public struct FailureSeries: Codable, Hashable, Sendable {
 
     // MARK: - The next start
 
-    /// The rule for the next start, which is planned on `nodes`.
-    public func rule(on nodes: [NodeID], budget: Int, mayGiveUp: Bool) -> RestartRule {
+    /// The rule for the next start, which is planned on `nodes`. `suspects` are the nodes that groups avoid for failures.
+    public func rule(on nodes: [NodeID], suspects: [NodeID], budget: Int, mayGiveUp: Bool)
+        -> RestartRule
+    {
         guard mayGiveUp else {
-            let suspect = failures.last?.nodes.first(where: suspects(mayGiveUp: false).contains)
+            let suspect = failures.last?.nodes.first(where: suspects.contains)
             if let suspect, !nodes.contains(suspect) {
                 return .otherNode(than: suspect, isRepeated: failures.count > 1)
             }
@@ -130,7 +155,9 @@ public struct FailureSeries: Codable, Hashable, Sendable {
             : .budgetUsed(failedStarts: failedStarts)
         guard let last = starts.last else { return byBudget }
         let isRepeated = starts.count(where: last.isSame) > 1
-        guard let node = provenSuspect(last) else {
+        guard let node = last.faultyNode, suspects.contains(node),
+            isRepeated || last.outlook == .needsOtherNode
+        else {
             return isRepeated ? .repeated : last.outlook == .mayHeal ? byBudget : .cannotHeal
         }
         if byBudget.givesUp { return byBudget }
@@ -141,90 +168,4 @@ public struct FailureSeries: Codable, Hashable, Sendable {
 
     private var starts: [Failure] { failures.suffix(failedStarts) }
 
-    // MARK: - Suspects
-
-    /// The nodes that the group should leave. A group that may be given up for its failed starts moves only on the evidence
-    /// of its logs.
-    public func suspects(mayGiveUp: Bool) -> [NodeID] {
-        if mayGiveUp, failedStarts > 0 { return starts.compactMap(provenSuspect).uniqued }
-        var (blamed, guessed, crashed): ([NodeID], [NodeID], [NodeID]) = ([], [], [])
-        for (index, failure) in failures.enumerated() {
-            let stuck = (blamed + guessed).filter(failure.nodes.contains)
-            let others = (blamed + guessed).filter { !stuck.contains($0) }
-            if !stuck.isEmpty, !others.isEmpty {
-                // No other node was left. So the earlier suspects get another chance, and last those that have crashed engines.
-                let kept = stuck + (others.allSatisfy(crashed.contains) ? [] : crashed)
-                (blamed, guessed) = (blamed.filter(kept.contains), guessed.filter(stuck.contains))
-            } else if let node = blamedNode(at: index) {
-                (blamed, guessed) = ((blamed + [node]).uniqued, [])
-                if !failure.isStart { crashed.append(node) }
-            } else if index > 0, failures[index - 1...index].allSatisfy({ $0.isStart || $0.isTest })
-            {
-                guessed = guesses(at: index)
-            }
-        }
-        return (blamed + guessed).uniqued
-    }
-
-    /// The node to which the newest failure points, together with the one before it. Nil if they do not agree.
-    public var blamedNode: NodeID? { failures.indices.last.flatMap(blamedNode(at:)) }
-
-    /// After two crashes, the node that was first in both, whatever the logs say. A failed start must also show in the
-    /// logs that the other nodes only followed.
-    private func blamedNode(at index: Int) -> NodeID? {
-        let (failure, node) = (failures[index], failures[index].firstNode)
-        let isRepeated = index > 0 && failures[index - 1].firstNode == node
-        guard failure.isStart else { return isRepeated ? node : nil }
-        return isRepeated || failure.outlook == .needsOtherNode
-            ? failure.faultyNode : nil
-    }
-
-    /// Without evidence, the group exchanges one node after the other. It first leaves the node that has taken part in the most
-    /// failures in a row. It avoids the nodes that it has left, except one with which it has not failed in this way yet.
-    private func guesses(at index: Int) -> [NodeID] {
-        let (past, last) = (failures[...index], failures[index])
-        func weight(_ node: NodeID) -> (Int, Int) {
-            let run = past.reversed().prefix { $0.nodes.contains(node) }
-            return (run.count, last.firstNode == node ? 1 : 0)
-        }
-        let steadiest = last.nodes.sorted { weight($0) > weight($1) }
-        let left = past.flatMap(\.nodes).uniqued.filter { !last.nodes.contains($0) }
-        for node in steadiest {
-            let untried = left.first { other in
-                !past.contains { Set($0.nodes) == Set(last.nodes.map { $0 == node ? other : $0 }) }
-            }
-            if let untried { return [node] + left.filter { $0 != untried } }
-        }
-        return steadiest.prefix(1) + left
-    }
-
-    /// A node is no suspect if the same failure has also happened elsewhere.
-    private func provenSuspect(_ cause: Failure) -> NodeID? {
-        let same = starts.filter(cause.isSame)
-        let showsNode =
-            switch cause.outlook {
-            case .mayHeal: same.count > 1
-            case .needsOtherNode: true
-            case .needsChange: false
-            }
-        return showsNode && same.allSatisfy { $0.faultyNode == cause.faultyNode }
-            ? cause.faultyNode : nil
-    }
-}
-
-extension EndCause {
-    /// The node that the failure belongs to. Nil if other nodes show it too, or if the rank only waited for another one.
-    fileprivate var faultyNode: NodeID? {
-        guard let diagnosis else { return node }
-        if diagnosis.accuser != nil || FailureKind.seenByAgents.contains(diagnosis.kind) {
-            return diagnosis.node
-        }
-        let role = FailureKind.named(diagnosis.kind).role
-        let isShared = diagnosis.otherFindings.contains {
-            $0.kind == diagnosis.kind
-                && (role == .cause
-                    || diagnosis.line.filter(\.isLetter).hasPrefix($0.line.filter(\.isLetter)))
-        }
-        return isShared || role == .witness || role == .consequence ? nil : diagnosis.node
-    }
 }

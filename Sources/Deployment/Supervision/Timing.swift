@@ -13,7 +13,7 @@ public struct Timing: Hashable, Sendable {
     public var stopGrace: Duration = .seconds(20)
     /// How long a generation that an order replaces may take to finish its requests.
     public var drainTimeout: Duration = .seconds(15 * 60)
-    /// How long a node must be unreachable before its group counts as broken, if there is no other evidence. A short
+    /// The shortest time that a node must be unreachable before its group counts as broken, if there is no other evidence. A short
     /// network problem or a restart of the agent must not restart the group.
     public var stableView: Duration = .seconds(15)
     /// How long test requests or probes may fail without interruption.
@@ -24,7 +24,7 @@ public struct Timing: Hashable, Sendable {
     /// The delay before a launch after one failure, and the longest such delay.
     public var backoffInitial: Duration = .seconds(5)
     public var backoffLimit: Duration = .seconds(600)
-    /// How long a generation must serve until its earlier failures are forgotten.
+    /// How long a generation must serve until its earlier failures are forgotten, and a revision until it is good.
     public var settleAfter: Duration = .seconds(300)
     /// How long a new leader waits for absent nodes that the plan needs. After this time it plans without them.
     public var planGrace: Duration = .seconds(30)
@@ -43,6 +43,14 @@ public struct Timing: Hashable, Sendable {
         get { Backoff(initial: backoffInitial, limit: backoffLimit) }
         set { (backoffInitial, backoffLimit) = (newValue.initial, newValue.limit) }
     }
+
+    /// How long a group may be silent before it ends. The end costs a load, so the wait grows with the measured `load`.
+    public func patience(forLoad load: Duration?) -> Duration {
+        max(stableView, (load ?? .zero) / 4)
+    }
+
+    /// How long the processes of an ended generation may stay. Rank 0 and the other ranks get `stopGrace` one after the other.
+    public var exitLimit: Duration { max(unresponsiveAfter, stopGrace * 2 + .seconds(20)) }
 
     /// How long a node must be back. From the third loss in a series, each makes the time four times as long, up to 64 times.
     public func returnHold(afterLosses losses: Int) -> Duration {

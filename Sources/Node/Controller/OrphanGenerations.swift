@@ -79,10 +79,11 @@ struct OrphanGenerations: ClusterReader {
             return .firstReport(silent)
         }
         let away = view.contacts.names.filter { view.hostAnswers($0) }
-        guard !away.isEmpty, now < began + Orphan.timeout,
+        guard !away.isEmpty, now < began + GroupWait.adoptionLimit,
             reports.all.values.contains(where: { $0.shards.contains { !$0.state.isOver } })
         else { return nil }
-        return .runningEngines(away, until: wall.second(of: began + Orphan.timeout, at: now))
+        return .runningEngines(
+            away, until: wall.second(of: began + GroupWait.adoptionLimit, at: now))
     }
 
     /// The nodes that may hold the other ranks of an orphan generation. The leader waits for a node without an agent if
@@ -92,7 +93,7 @@ struct OrphanGenerations: ClusterReader {
         view.contacts.names.filter { node in
             guard reports[node] == nil else { return false }
             guard let absentSince = absentSince(node) else { return true }
-            return now - absentSince < Orphan.timeout
+            return now - absentSince < GroupWait.adoptionLimit
                 && (orphan.holders[.master] != nil || view.hostAnswers(node))
         }
     }

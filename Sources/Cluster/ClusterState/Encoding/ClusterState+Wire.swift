@@ -15,7 +15,8 @@ extension GroupRecord: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
             name, generation, lastGeneration, lastEnd, needsTest, isStoppedByOperator, isGivenUp,
-            failures, series, lastFailure, restarts, lastLoad, formerCluster, harmlessErrors)
+            failures, series, lastFailure, restarts, lastLoad, formerCluster, harmlessErrors,
+            failedBeforeChange, trialFailures)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -33,6 +34,9 @@ extension GroupRecord: CBORRecord {
         lastLoad = try fields.next()
         formerCluster = try fields.next()
         harmlessErrors = try fields.next()
+        guard !fields.isAtEnd else { return }
+        failedBeforeChange = try fields.next()
+        trialFailures = try fields.next()
     }
 }
 
@@ -41,7 +45,7 @@ extension Instance: CBORRecord {
         output.record(
             name, generation, assignment, revision, stage, restartOrder, retirement, workers,
             sglang,
-            launchedAt, servesSince, storeGeneration, pairing, ejections)
+            launchedAt, servesSince, storeGeneration, pairing, ejections, hasPassed)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -51,6 +55,7 @@ extension Instance: CBORRecord {
             retirement: fields.next(), workers: fields.next(), sglang: fields.next(),
             launchedAt: fields.next(), servesSince: fields.next(), storeGeneration: fields.next(),
             pairing: fields.next(), ejections: fields.next())
+        if !fields.isAtEnd { hasPassed = try fields.next() }
     }
 }
 
@@ -115,7 +120,7 @@ extension RepairTally: CBORRecord {
 
 extension Revision: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(number, time, author, deployment, strategy, isProven, rightAnswers)
+        output.record(number, time, author, deployment, strategy, isProven, rightAnswers, isGood)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -123,6 +128,8 @@ extension Revision: CBORRecord {
             number: fields.next(), time: fields.next(), author: fields.next(),
             deployment: fields.next(), strategy: fields.next(), isProven: fields.next(),
             rightAnswers: fields.next())
+        // 2.0.0 returns to every revision that has served.
+        isGood = try fields.isAtEnd ? isProven : fields.next()
     }
 }
 

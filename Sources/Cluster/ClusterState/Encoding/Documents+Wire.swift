@@ -15,6 +15,8 @@ extension Revision.Author: WireDocument {}
 extension RecordedOrder: WireDocument {}
 extension Maintenance: WireDocument {}
 extension MaintenanceOrder: WireDocument {}
+extension Pause: WireDocument {}
+extension FallbackRecord: WireDocument {}
 extension Taint: WireDocument {}
 extension LossCost: WireDocument {}
 extension PlanFailure: WireDocument {}

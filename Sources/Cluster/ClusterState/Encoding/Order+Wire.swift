@@ -17,6 +17,8 @@ extension Order: CBORRecord {
         case .members(let order): output.record(8, order)
         case .record(let order): output.record(9, order)
         case .maintain(let order): output.record(10, order)
+        case .pause(let time): output.record(11, time)
+        case .resume: output.record(12)
         }
     }
 
@@ -32,6 +34,8 @@ extension Order: CBORRecord {
         case 8: self = try .members(fields.next())
         case 9: self = try .record(fields.next())
         case 10: self = try .maintain(fields.next())
+        case 11: self = try .pause(for: fields.next())
+        case 12: self = .resume
         default: throw fields.invalid(Self.self)
         }
     }

@@ -58,13 +58,10 @@ struct AdoptionRules: Rules {
         hasOrphan(name)
             || state.record(of: name).generation == .none
                 && seen.unreported.contains { node in
-                    seen.absences[node].map { $0.hostAnswers && $0.duration < Orphan.timeout }
+                    seen.absences[node].map {
+                        $0.hostAnswers && $0.duration < GroupWait.adoptionLimit
+                    }
                         ?? true
                 }
     }
-}
-
-extension Orphan {
-    /// How long the leader waits for an agent that may run ranks of an orphan. Loading them again may take longer.
-    public static let timeout = Duration.seconds(600)
 }

@@ -22,18 +22,26 @@ struct HealthRules: Rules {
             let facts = seen[instance]
             if !instance.hasServed {
                 if facts.answers == .yes { next.loaded(instance.id, stamp) }
+            } else if case .sound = facts.health, instance.role.isEngine, !instance.hasPassed {
+                next.update(instance.id) { $0.hasPassed = true }
             } else if let healthy = facts.healthyFor, isOnProbation(instance),
-                situation.hasPassed(timing.settleAfter, healthy)
+                situation.hasPassed(steadyTime(of: instance), healthy)
             {
                 next.settle(instance.id, stamp)
             }
         }
     }
 
+    /// A group that loads for longer than it serves is not steady.
+    private func steadyTime(of instance: Instance) -> Duration {
+        max(timing.settleAfter, state.expectedLoad(of: instance.name) ?? .zero)
+    }
+
     private func isOnProbation(_ instance: Instance) -> Bool {
-        state.record(of: instance.name).failures > 0
-            || instance.role.isEngine
-                && state.taints.contains { $0.isSuspicion && instance.has($0.node) }
+        let record = state.record(of: instance.name)
+        if record.failures > 0 || record.failedBeforeChange { return true }
+        return instance.role.isEngine
+            && state.taints.contains { $0.endsWithService(at: stamp.time) && instance.has($0.node) }
     }
 
     /// Ends the instances that have lost their transfer store, or that have a rank on a revoked node. The engine there may
@@ -65,10 +73,13 @@ struct HealthRules: Rules {
 
     /// Takes one failing group from the routers. A predecessor would soon leave them anyway, so it does not return.
     func eject(_ next: inout ReplicatedState) {
+        // Only a test can bring the group back.
+        guard hasTests else { return }
         for instance in supervised where instance.takesTraffic && instance.role.isEngine {
             guard let finding = seen[instance].health.finding, hasSoundPeer(instance.name) else {
                 continue
             }
+            if instance.isRetired, state.pause != nil { continue }
             return instance.isRetired
                 ? next.withdraw(instance.id, stamp) : next.eject(instance.id, finding, stamp)
         }
@@ -113,26 +124,18 @@ struct HealthRules: Rules {
 
     /// The failed tests of an instance, if they have lasted so long that waiting will not help.
     private func proof(against instance: Instance) -> CanaryFinding? {
-        guard case .failing(let finding, let time) = seen[instance].health else { return nil }
-        // A node that has just been lost may explain them, for example that of the transfer store.
-        let lost = seen.absences.filter {
-            !$0.value.hostAnswers && $0.value.duration < timing.stableView * 2
-        }
-        guard
-            !state.running.contains(where: {
-                $0.role != .router && $0.nodes.contains(where: lost.keys.contains)
-            })
+        guard case .failing(let finding, let time) = seen[instance].health,
+            !seen[instance].awaitsNetwork
         else { return nil }
         var limit = timing.unresponsiveAfter
-        switch finding.evidence {
-        case .blocked(_, let processes) where processes.areStopped: limit /= 2
+        if case .blocked(_, let processes) = finding.evidence, processes.areStopped { limit /= 2 }
+        // A wrong answer is proof. A missing one is silence.
+        if finding.symptom == .timeout || finding.evidence == .unreachable {
+            limit = max(limit, (state.expectedLoad(of: instance.name) ?? .zero) / 4)
+        }
         // A slow group is ended only when it has long been without requests.
-        case _ where finding.isSlow:
+        if finding.isSlow {
             limit = instance.takesTraffic ? .forever : max(limit, timing.settleAfter)
-        // The path between the groups seems blocked, and a restart has not helped.
-        case .unexplained, .unreachable:
-            if state.record(of: instance.name).series.failedTests > 0 { limit *= 6 }
-        default: break
         }
         return time >= limit ? finding : nil
     }
@@ -142,12 +145,17 @@ struct HealthRules: Rules {
     private func restartJointly(
         with failed: Instance, _ finding: CanaryFinding, _ next: inout ReplicatedState
     ) {
-        guard finding.mayLieInPair, next.record(of: failed.name).series.failedTests >= 2,
+        // With a spare, the second restart is on another node.
+        let loneRestarts = state.plan?.spares.isEmpty == false ? 2 : 1
+        guard finding.mayLieInPair, next.record(of: failed.name).series.failedTests > loneRestarts,
             !next.instances.contains(where: { $0.role == failed.role && $0.takesTraffic })
         else { return }
         for partner in next.running
         where partner.hasServed && [.prefill, .decode].contains(partner.role) {
             next.end(partner.id, EndCause(.jointRestart(with: failed.name, finding)), stamp)
+            next.changeSeries(of: partner.name, at: stamp.time) {
+                $0.suspect(partner.nodes, at: stamp.time)
+            }
         }
     }
 

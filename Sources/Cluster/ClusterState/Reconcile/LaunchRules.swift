@@ -137,7 +137,11 @@ struct LaunchRules: Rules {
                 other.rank(on: node).map { Leftover(other.shard($0), on: node) }
             }
         }
-        return shards.isEmpty ? nil : .leftovers(shards)
+        let stuck = group.nodes.compactMap { node in
+            state.stuckShard(on: node).map { Leftover($0, on: node) }
+        }
+        .filter { $0.shard.group.role?.isEngine == group.role.isEngine }
+        return shards.isEmpty && stuck.isEmpty ? nil : .leftovers(shards + stuck)
     }
 
     /// A new store also waits until no process of a group that used the old one is left.

@@ -35,6 +35,12 @@ public struct Observations: Sendable {
     public var leadsFor = Duration.forever
     /// Whether an engine serves that was launched before this leader's time. After a power cut, none does.
     public var hasSurvivor = true
+    /// Whether users have sent no request in the last minute.
+    public var isIdle = false
+    /// The shards of ended instances that still exist, and how long they have had nothing left to do.
+    public var lingering: [Leftover: Duration] = [:]
+    /// A preview shows only what follows from its orders.
+    var isPreview = false
 
     public init(members: [ConfiguredNode]) { self.members = members }
 
@@ -80,6 +86,8 @@ public struct InstanceFacts: Sendable {
     /// Set if it cannot go on. The time is that of the failure, if it is known.
     public var failure: (cause: EndCause, time: WallTime?)?
     public var health = Health.unknown
+    /// Whether a node that is silent, or has just returned, may explain its failed tests.
+    public var awaitsNetwork = false
     /// What its logs and processes say while it fails its tests.
     public var diagnosis: FailureDiagnosis?
     public var workers = Workers.irrelevant
@@ -127,6 +135,11 @@ public enum Gate: Sendable {
         public var transfer: TransferRule?
 
         public init(obstacles: [GateFinding] = []) { self.obstacles = obstacles }
+
+        /// Whether the gate has blocked the group on exactly these nodes for so long.
+        func hasBlocked(_ nodes: [NodeID], for time: Duration) -> Bool {
+            !obstacles.isEmpty && nodes.allSatisfy { blockedFor[$0] ?? .zero >= time }
+        }
     }
 
     var examination: Examination? { if case .examined(let found) = self { found } else { nil } }

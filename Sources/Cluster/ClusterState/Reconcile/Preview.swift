@@ -165,6 +165,7 @@ private struct DryRun {
         var seen = Observations(members: first.seen.members)
         (seen.absences, seen.occupied) = (first.seen.absences, first.seen.occupied)
         seen.addressHolder = first.seen.addressHolder
+        seen.isPreview = true
         if let lost { seen.absences[lost] = Absence(for: .forever) }
         let hasFixedWorkers = first.seen.instances.values.contains { $0.workers == .fixed }
         for instance in state.instances {

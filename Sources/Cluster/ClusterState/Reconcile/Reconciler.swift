@@ -17,6 +17,25 @@ public struct Reconciler: Sendable {
     public mutating func reconcile(
         _ state: ReplicatedState, _ seen: Observations, at now: WallTime
     ) -> Decision {
+        var decision = decide(state, seen, at: now)
+        guard let pause = state.pause, !seen.isPreview, decision.next == nil else {
+            return decision
+        }
+        var resumed = state
+        resumed.pause = nil
+        // A fixed time keeps the report the same from one decision to the next.
+        decision.withheld = (decide(resumed, seen, at: now).next?.events(since: state) ?? []).map {
+            LedgerEvent(sequence: 0, time: pause.since, content: $0.content, askedBy: nil)
+                .withoutEngineText
+        }
+        return decision
+    }
+
+    private typealias Rule = (inout ReplicatedState) -> Void
+
+    private mutating func decide(_ state: ReplicatedState, _ seen: Observations, at now: WallTime)
+        -> Decision
+    {
         guard let deployment = state.deployment else { return Decision() }
         let situation = Situation(state, deployment, seen, at: now, plans: plans)
         let (health, taints, plan) = (
@@ -25,25 +44,30 @@ public struct Reconciler: Sendable {
         let (adoption, rollout, launch) = (
             AdoptionRules(situation), Rollout(situation), LaunchRules(situation)
         )
-        let rules: [(inout ReplicatedState) -> Void] = [
+        let (rollback, fallback) = (Rollback(situation), FallbackRules(situation))
+        func unlessPaused(_ rule: @escaping Rule) -> Rule { state.pause == nil ? rule : { _ in } }
+        let rules: [Rule] = [
+            plan.expirePause,
             health.recordProgress,
             health.endDependents,
-            health.endFailed,
+            unlessPaused(health.endFailed),
             health.eject,
             health.readmit,
             health.recordAnswers,
             health.improveDiagnoses,
+            unlessPaused(rollback.rollBack),
             taints.expireMaintenance,
-            taints.updateTaints,
+            taints.followProcesses,
+            taints.followGate,
             taints.noteRisks,
             taints.followInventories,
             plan.schedule,
             adoption.adoptOrphans,
-            plan.proveRevision,
-            plan.undoBlockedChange,
-            taints.retrySuspects,
-            taints.joinSoundNodes,
-            plan.fallBack,
+            { $0.forgetRankLimits() },
+            rollback.promote,
+            fallback.watchReturn,
+            unlessPaused(fallback.returnToWanted),
+            unlessPaused(fallback.fallBack),
             rollout.endAtOnce,
             launch.giveUpOrResume,
             rollout.takeStep,
@@ -77,6 +101,8 @@ public struct Decision: Sendable {
     /// What becomes of the ranks of absent nodes.
     public internal(set) var takeovers: [GroupName: Takeover] = [:]
     public internal(set) var planWait: PlanWait?
+    /// During a pause: the next step that the leader would take without it.
+    public internal(set) var withheld: [LedgerEvent] = []
     /// How soon a rule may act without any other change.
     public internal(set) var dueIn: Duration?
 }
@@ -119,6 +145,8 @@ final class Situation {
         decision.dueIn = min(decision.dueIn ?? .forever, limit - elapsed)
         return false
     }
+
+    func hasCome(_ time: WallTime) -> Bool { hasPassed(time - nodes.now, .zero) }
 
     func schedule(_ deployment: Deployment, on candidates: [Candidate], keeping holdings: Holdings)
         -> Plan

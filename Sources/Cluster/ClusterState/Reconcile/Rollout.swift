@@ -15,12 +15,19 @@ struct Rollout: Rules {
     /// A current instance that must be replaced.
     typealias Outdated = (instance: Instance, replacement: Replacement)
 
-    private var changes: [Outdated] {
+    var changes: [Outdated] {
         supervised.compactMap { instance in
             let stale =
                 instance.isCurrent && hasStaleWorkers(instance) ? Replacement(.workersChanged) : nil
             return (state.change(of: instance) ?? stale).map { (instance, $0) }
-        }
+        }.filter { !waitsForResume($0.replacement) }
+    }
+
+    /// A pause also holds the changes that the leader has begun by itself, as long as the old groups serve.
+    private func waitsForResume(_ replacement: Replacement) -> Bool {
+        guard state.pause != nil, state.isServing, state.maintenance == nil else { return false }
+        if case .order = state.revisions.last?.author { return false }
+        return [.deploymentChanged, .removed].contains(replacement.reason)
     }
 
     // MARK: - Ends without a handover
@@ -44,7 +51,9 @@ struct Rollout: Rules {
     private func forcedOut(_ instance: Instance) -> RankPlace? {
         guard let place = state.cordonedRank(of: instance.assignment, .force) else { return nil }
         guard let planned = state.plan?.group(instance.name) else { return place }
-        let isUnfit = state.taints.contains { $0.isAvoided && planned.rank(of: $0.node) != nil }
+        let isUnfit = state.taints.contains {
+            $0.isAvoided && $0.isInForce(at: stamp.time) && planned.rank(of: $0.node) != nil
+        }
         return isUnfit ? place : nil
     }
 
@@ -192,6 +201,8 @@ struct Rollout: Rules {
         let workers = state.workers
         // While no request is answered, a test could only delay the service.
         let isServing = workers.filter { seen[$0].answers != .no }.canServe
+        // The routers of another layout could not use them.
+        guard !isServing || state.formerLayout.isEmpty else { return }
         let ready = state.current.filter { new in
             guard new.stage == .testing, state.change(of: new) == nil else { return false }
             if case .sound = seen[new].health { return true }
@@ -259,11 +270,26 @@ struct Rollout: Rules {
             guard router.role == .router, router.takesTraffic else { return false }
             return switch seen[router].workers {
             case .fixed: state.isServing && router.workers.contains(worker) != engine.takesTraffic
-            case .listed(let urls): urls.contains(worker.url) != engine.takesTraffic
+            case .listed(let urls):
+                urls.contains(worker.url) != engine.takesTraffic && !isReachedElsewhere(engine)
             case .untold: true
             case .irrelevant: false
             }
         }?.name
+    }
+
+    /// Whether an engine has long served through some router. One that still lacks it cannot reach it, and is not awaited.
+    private func isReachedElsewhere(_ engine: Instance) -> Bool {
+        guard engine.takesTraffic, let since = engine.servesSince,
+            situation.hasCome(since + timing.obstacleLimit)
+        else { return false }
+        return seen.instances.values.contains {
+            if case .listed(let urls) = $0.workers {
+                urls.contains(PlannedWorker(engine.assignment).url)
+            } else {
+                false
+            }
+        }
     }
 
     /// Whether a router that was replaced for its workers has this one. It accepts requests for some seconds more.

@@ -31,6 +31,8 @@ public struct SchedulerInput: Sendable {
     /// The nodes of the cluster. `assumed` overrides what is known about some of them.
     func candidates(assuming assumed: [NodeID: Candidate.Eligibility] = [:]) -> [Candidate] {
         let (reserved, orphaned) = (reservedNodes, orphanedNodes)
+        let points = state.suspicion(at: now).points
+        let leaving = state.formerLayout.filter(\.role.isEngine).flatMap(\.nodes)
         return members.map { member in
             var known = eligibility(of: member.node)
             let isOpen = [.eligible, .avoided, .recovering].contains(known)
@@ -40,11 +42,27 @@ public struct SchedulerInput: Sendable {
                 known = .ineligible
             }
             var candidate = member.candidate(assumed[member.node] ?? known)
-            candidate.isSecondChoice =
-                state.taints(of: member.node, at: now).contains(where: \.isRisk)
-                && !state.runsEngine(on: member.node)
+            candidate.isSecondChoice = leaving.contains(member.node)
+            guard !state.runsEngine(on: member.node), !isPinned(member.node) else {
+                return candidate
+            }
+            let taints = state.taints(of: member.node, at: now)
+            candidate.isSecondChoice = taints.contains(where: \.isRisk)
+            candidate.penalty = points[member.node, default: 0]
+            if taints.contains(where: \.isSuspicion) { candidate.penalty += Suspicion.threshold }
+            if taints.contains(where: \.isProof) { candidate.penalty = Candidate.unfitPenalty }
             return candidate
         }
+    }
+
+    /// During a pause, only an order takes a rank from its node.
+    private func isPinned(_ node: NodeID) -> Bool {
+        state.pause != nil && !state.ranks(of: node).isEmpty
+    }
+
+    /// How long the groups of an absent node wait for it before another group ends for them.
+    func patience(with node: NodeID) -> Duration {
+        state.ranks(of: node).map { state.patience(of: $0.group) }.max() ?? .zero
     }
 
     /// A rank leaves its node by itself only if the node is absent for long or is a suspect, and only while its group does
@@ -54,16 +72,20 @@ public struct SchedulerInput: Sendable {
         let isSuspect = state.taints(of: node, at: now).contains(where: \.isAvoided)
         let (absence, isOccupied) = (seen.absences[node], seen.occupied.contains(node))
         guard ordered != .unusable, isSuspect || isOccupied || absence != nil else {
-            return ordered == .eligible && isRecovering(node) ? .recovering : ordered
+            return ordered == .eligible && isRecovering(node) && !isPinned(node)
+                ? .recovering : ordered
         }
         let running = state.instances.filter { $0.isRunning && $0.has(node) }
         let closed = ordered == .eligible ? .ineligible : ordered
+        if isPinned(node) { return closed }
         if let absence {
             let isRecent =
                 absence.duration < state.timing.stableView && !state.ranks(of: node).isEmpty
             // A router that runs on without its agent must not keep an engine from another node.
             let keeps = running.contains { $0.role != .router || !holdsEngine(node) }
-            return isRecent || keeps ? closed : .unusable
+            if isRecent || keeps { return closed }
+            // A spare may take the rank already, because that ends nothing.
+            return absence.duration < patience(with: node) ? .draining : .unusable
         }
         // A router starts within seconds, so it does not keep the ranks of other groups on a suspect.
         guard running.allSatisfy({ $0.role == .router }) else {
@@ -75,7 +97,7 @@ public struct SchedulerInput: Sendable {
         }
         // A successor would wait there without end, while other groups could lend it nodes.
         let isUseless =
-            [.unfit, .fault].contains(state.impairment(of: node)?.level)
+            state.taints(of: node, at: now).contains(where: \.isProof)
             && state.workers.contains(where: \.isRetired)
         return ordered == .eligible && !isOccupied && !isUseless ? .avoided : .draining
     }
@@ -152,6 +174,11 @@ public struct SchedulerInput: Sendable {
                 }
             }
             holdings.groups[index].activity = activity(of: holdings.groups[index], current)
+        }
+        // A group that a change has removed stays where it runs if that change is taken back.
+        for old in state.current where old.role.isEngine && holdings[old.name] == nil {
+            let ranks = old.nodes.enumerated().map { (NodeRank($0), $1) }
+            holdings.hold(Dictionary(uniqueKeysWithValues: ranks), for: old.name, size: ranks.count)
         }
         // The next plan leaves the ranks of an orphan where they run.
         for orphan in seen.orphans {

@@ -125,7 +125,7 @@ struct Succession: Rules {
     }
 
     /// Whether the deployment has other roles than those that serve. The routers of one layout cannot serve the other.
-    private var changesLayout: Bool { state.workers.contains { !rollout.roles.contains($0.role) } }
+    private var changesLayout: Bool { !state.formerLayout.isEmpty }
 
     /// Whether the installed MemFabric lets no other group continue when this one restarts.
     private func restartsAll(_ old: Instance) -> Bool {
@@ -157,7 +157,7 @@ struct Succession: Rules {
         let awaited = awaitedRoles(of: next, isRollout: isRollout)
         for other in state.plan?.groups ?? []
         where other.name != next.instance.name && awaited.contains(other.role)
-            && state.isWanted(other.name)
+            && state.isWanted(other.name) && !isLeftBehind(other)
         {
             let current = state.current(of: other.name)
             let isInUse = current.map(rollout.isInUse) ?? false
@@ -169,6 +169,15 @@ struct Succession: Rules {
             }
         }
         return state.servingPredecessor(of: next.instance.name).map { .service(of: $0.name) }
+    }
+
+    /// Whether a group fails for reasons of its own, while another one serves its role. No change waits for it.
+    private func isLeftBehind(_ group: Assignment) -> Bool {
+        let isBlocked =
+            seen[group.name].gate.examination?.hasBlocked(group.nodes, for: timing.obstacleLimit)
+            ?? false
+        let isFailing = state.record(of: group.name).isFailing || hasUnfitNode(group) || isBlocked
+        return isFailing && hasSoundPeer(group.name)
     }
 
     /// Engines never wait for routers. A router waits for engines only in a rollout, or if the address must move.
@@ -307,7 +316,7 @@ struct Succession: Rules {
     {
         guard !obsolete.isEmpty else { return [] }
         let new = (state.plan?.groups ?? []).filter {
-            $0.role.isEngine && state.isWanted($0.name)
+            $0.role.isEngine && state.isWanted($0.name) && !isLeftBehind($0)
                 && !(state.current(of: $0.name).map(state.isObsolete) ?? false)
         }
         let step = rollout.roles.filter { role in !new.contains { $0.role == role } }
@@ -351,6 +360,52 @@ struct Succession: Rules {
             for (old, _) in outdated { held[old.name] = .interruption }
             return []
         }
+        let isChange = outdated.contains {
+            [.deploymentChanged, .removed].contains($0.replacement.reason)
+        }
+        if isChange, answersRequests, !outdated.contains(where: { restartsAll($0.instance) }) {
+            if let first = state.plan?.groups.first(where: loadsOnFreeNodes) {
+                for (old, _) in outdated { held[old.name] = .service(of: first.name) }
+                return []
+            }
+            if let step = firstLoadOnSpares { return step }
+        }
         return outdated.map { Retirement($0, keepsTraffic: false) }
+    }
+
+    // MARK: - A load before the interruption
+
+    private var answersRequests: Bool {
+        let answering = state.instances.filter { $0.takesTraffic && seen[$0].answers == .yes }
+        return answering.canServe && answering.contains { $0.role == .router }
+    }
+
+    /// Whether a group makes its first attempt beside those that serve. If it fails, no request has been lost for it.
+    private func loadsOnFreeNodes(_ group: Assignment) -> Bool {
+        guard group.role.isEngine, state.isWanted(group.name), !hasFailedOrIsBlocked(group),
+            !isLeftBehind(group)
+        else { return false }
+        guard let new = state.current(of: group.name) else {
+            return !state.occupants(of: group).contains(where: \.takesTraffic)
+                && state.awaitedStore(of: group) == nil
+        }
+        // Without a partner it has no test.
+        return new.isPending && (!new.hasServed || !new.hasPassed && seen[new].health != .unknown)
+    }
+
+    /// The retirement that lets one group of a change load on spares. Nil if none fits there, or if one has had its turn.
+    private var firstLoadOnSpares: [Retirement]? {
+        guard state.hasTrial, !state.workers.contains(where: \.isRetired),
+            !state.current.contains(where: {
+                $0.role.isEngine && $0.revision == state.revision && state.isOnTrial($0.assignment)
+            })
+        else { return nil }
+        // Prefill comes first, because a decode successor counts towards the limit of MemFabric.
+        return rollout.changes.reversed()
+            .filter {
+                $0.instance.role.isEngine && $0.instance.takesTraffic
+                    && $0.replacement.reason == .deploymentChanged
+            }
+            .map { [Retirement($0, keepsTraffic: true)] }.first { lenders(for: $0) == [] }
     }
 }

@@ -1,4 +1,4 @@
-// The taints that follow from the checks of the doctor, and the end of all taints. Failures and lost nodes set theirs when they end
+// The taints that follow from the checks of the doctor and from processes that do not end, and the end of all taints. Failures and lost nodes set theirs when they end
 // an instance.
 
 import Profiles
@@ -15,7 +15,30 @@ struct TaintRules: Rules {
     /// How long a node stays tainted after the gate has last blamed it. Nobody examines a node that the group has left.
     private static let retention = Duration.seconds(600)
 
-    func updateTaints(_ next: inout ReplicatedState) {
+    /// A process that does not end keeps the devices of its node. Its group no longer waits for it.
+    func followProcesses(_ next: inout ReplicatedState) {
+        guard !seen.isPreview else { return }
+        for taint in state.taints {
+            guard let shard = taint.stuckShard, seen.absences[taint.node] == nil,
+                !seen.unreported.contains(taint.node),
+                seen.lingering[Leftover(shard, on: taint.node)] == nil
+            else { continue }
+            next.taints.removeAll { $0 == taint }
+        }
+        for (left, time) in seen.lingering.sorted(by: {
+            ($0.key.node, $0.key.shard) < ($1.key.node, $1.key.shard)
+        }) {
+            guard next.stuckShard(on: left.node) == nil, situation.hasPassed(timing.exitLimit, time)
+            else { continue }
+            let evidence = "the processes of \(left.shard) do not end"
+            next.taint(
+                left.node, .gate(of: left.shard.group, evidence: evidence, .error), at: stamp.time,
+                stuckShard: left.shard)
+            next.note(stamp, .impaired(left.node, Impairment(.unfit, evidence)))
+        }
+    }
+
+    func followGate(_ next: inout ReplicatedState) {
         next.removeExpiredTaints(at: stamp.time)
         for group in state.plan?.groups ?? [] {
             guard let found = seen[group.name].gate.examination else { continue }
@@ -23,12 +46,7 @@ struct TaintRules: Rules {
             let idle = group.nodes.filter { !state.runsEngine(on: $0) }
             let isUnexplained = !found.obstacles.isEmpty && found.blamedFor.isEmpty
             if isUnexplained {
-                if let node = guess(for: group, found), idle.contains(node) {
-                    for other in idle where other != node {
-                        acquit(other, examinedFor: group, &next)
-                    }
-                    suspect(node, of: group, found.obstacles[0], .guess, &next)
-                }
+                suspectAll(idle, of: group, found, &next)
                 continue
             }
             for node in idle {
@@ -96,75 +114,20 @@ struct TaintRules: Rules {
         }
     }
 
-    /// A group that cannot leave its own suspect may try the free nodes that only a guess or other failures speak against.
-    /// If its role is down, that includes the nodes of an idle group that the service does not need.
-    func retrySuspects(_ next: inout ReplicatedState) {
-        guard situation.isPlanCurrent, let engines = state.plan?.groups.filter(\.role.isEngine)
+    /// A finding between nodes does not show which one is wrong. While it lasts, it counts like failed starts on all of them.
+    private func suspectAll(
+        _ nodes: [NodeID], of group: Assignment, _ found: Gate.Examination,
+        _ next: inout ReplicatedState
+    ) {
+        let interval = timing.obstacleLimit / 2
+        let last = state.record(of: group.name).series.failures.last?.time
+        let isBetweenNodes = found.obstacles.contains {
+            $0.node == nil || ![.weights, .versions].contains($0.check)
+        }
+        guard group.role.isEngine, isBetweenNodes, found.hasBlocked(group.nodes, for: interval),
+            last.map({ stamp.time - $0 >= interval }) ?? true, state.hasServed(group.name)
         else { return }
-        for group in engines
-        where state.isWanted(group.name) && state.current(of: group.name) == nil {
-            let own = state.taints.filter { $0.isSuspicion && group.rank(of: $0.node) != nil }.map(
-                \.cause)
-            guard !own.isEmpty else { continue }
-            func holder(_ taint: Taint) -> Assignment? {
-                engines.first { $0.nodes.contains(taint.node) }
-            }
-            // A guess is weaker than a failure. `FailureSeries` gives the suspects of the group's own failures their next chance.
-            let guesses = state.taints.filter {
-                if case .gate(group.name, _, .guess) = $0.cause { holder($0) == nil } else { false }
-            }
-            let suspects = state.suspects(of: group.name)
-            let failures = state.taints.filter { taint in
-                guard case .failures(let other) = taint.cause else { return false }
-                guard let holder = holder(taint)?.name else {
-                    return !own.contains(taint.cause)
-                        || other == group.name && !suspects.contains(taint.node)
-                }
-                return !state.runsEngine(on: taint.node) && hasSoundPeer(holder)
-                    && !hasSoundPeer(group.name)
-            }
-            next.taints.removeAll(where: (guesses.isEmpty ? failures : guesses).contains)
-        }
-    }
-
-    /// The groups of a role that is down may each keep a suspect, and are seldom idle at the same time. So a load ends in
-    /// its first half if their other nodes make a sound group.
-    func joinSoundNodes(_ next: inout ReplicatedState) {
-        func hasSoundGroup(_ role: Role, in plan: Plan?) -> Bool {
-            let suspects = state.taints.filter(\.isSuspicion).map(\.node)
-            return (plan?.groups ?? []).contains {
-                $0.role == role && !$0.nodes.contains(where: suspects.contains)
-            }
-        }
-        guard situation.isPlanCurrent, state.taints.count(where: \.isSuspicion) > 1 else { return }
-        for loading in supervised where loading.isCurrent && !loading.hasServed {
-            let age = loading.launchedAt.map { stamp.time - $0 } ?? .forever
-            guard age < (state.expectedLoad(of: loading.name) ?? .zero) / 2,
-                loading.nodes.count > 1, !hasSoundGroup(loading.role, in: state.plan),
-                !state.workers.contains(where: { $0.role == loading.role }),
-                deployment.profile.groups(of: loading.role) > 1
-            else { continue }
-            var ended = state
-            ended.end(loading.id, EndCause(.planChanged), stamp)
-            if hasSoundGroup(loading.role, in: Rollout(situation).plan { $0 = ended }) {
-                return next = ended
-            }
-        }
-    }
-
-    /// A finding between nodes does not show which one is wrong. If it lasts, the group leaves one node after the other,
-    /// beginning with the one that it has had longest. That order may never part two wrong nodes, so chance decides later.
-    private func guess(for group: Assignment, _ found: Gate.Examination) -> NodeID? {
-        func blocked(_ node: NodeID) -> Duration { found.blockedFor[node] ?? .zero }
-        guard group.role.isEngine, group.nodes.allSatisfy({ blocked($0) >= timing.obstacleLimit }),
-            !state.running.contains(where: { $0.name == group.name }), state.hasServed(group.name)
-        else { return nil }
-        let moves = state.ledger.reversed().prefix { $0.kind == .planned }.count
-        let longest = group.nodes.reversed().max { blocked($0) < blocked($1) }
-        let stays = Int((longest.map(blocked) ?? .zero) / max(timing.obstacleLimit, .seconds(1)))
-        guard max(moves, stays) > 2 * group.nodes.count else { return longest }
-        var chance = SeededGenerator(seed: state.nextSequence &+ UInt64(stays))
-        return group.nodes[Int(chance.next() % UInt64(group.nodes.count))]
+        next.changeSeries(of: group.name, at: stamp.time) { $0.suspect(nodes, at: stamp.time) }
     }
 
     private func suspect(
@@ -191,7 +154,7 @@ struct TaintRules: Rules {
         _ node: NodeID, examinedFor group: Assignment, _ next: inout ReplicatedState
     ) {
         func isRefuted(_ taint: Taint) -> Bool {
-            guard taint.node == node, taint.isSuspicion,
+            guard taint.node == node, taint.isSuspicion, taint.stuckShard == nil,
                 case .gate(let other, _, let result) = taint.cause
             else {
                 return false

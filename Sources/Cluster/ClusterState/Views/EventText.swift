@@ -13,7 +13,7 @@ extension LedgerEvent {
         case .fellBack(let revision, let profile, let wanted):
             "fallback \(profile), revision \(revision), because revision \(wanted) does not fit or keeps failing on the usable nodes"
         case .retried(let revision, let profile, let wanted):
-            "deployment \(profile), revision \(revision): revision \(wanted) is tried again, because its fallback does not start either"
+            "deployment \(profile), revision \(revision): revision \(wanted) returns, and its fallback ends"
         case .undone(let revision, let proven, let id, let reason):
             "revision \(revision) is undone, and the deployment of revision \(proven) is in force again: \(id.group) failed: \(reason.text)"
         case .retired(_, let reason): reason.text

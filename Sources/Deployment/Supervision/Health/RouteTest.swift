@@ -10,9 +10,9 @@ public struct CanaryEngine: Hashable, Sendable {
     public var revision: UInt64 = 0
     /// The right answer to each ``TestQuestion``; empty where it is not known.
     public var rightAnswers: [TestQuestion.Gist] = []
-    /// Whether its launch has ever passed a test. If not, the tests may be what is wrong.
+    /// Whether its revision or an earlier one has passed a test. If not, the tests may be what is wrong.
     public var isTestable = false
-    /// Whether it gets requests only when it has passed.
+    /// Whether it must pass before it gets requests, or before its revision may stay.
     public var awaitsTest = false
     /// The most tokens of prompts in one pass.
     public var chunkTokens = 0

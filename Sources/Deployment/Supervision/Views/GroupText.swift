@@ -130,6 +130,20 @@ extension GroupWait {
     }
 }
 
+extension Deadline {
+    /// Nil if the wait has no time of its own.
+    public var text: String? {
+        guard case .after(let limit, let step) = self else { return nil }
+        return switch step {
+        case .leaveNode:
+            "If a process is left \(limit.wholeSeconds) after its last request, the group leaves that node."
+        case .replaceLaunch:
+            "After \(limit.wholeSeconds), a change is rolled back. A group that has served tries other nodes, and then its fallback."
+        case .proceed: "The leader waits for this at most \(limit.wholeSeconds)."
+        }
+    }
+}
+
 extension AdoptionWait {
     fileprivate func text(of group: GroupName, _ generation: Generation) -> String {
         let name = "\(group) generation \(generation)"

@@ -14,6 +14,13 @@ private let isThorough = getenv("GLM_TEST_NIGHTLY") != nil
 let chosenCase = getenv("GLM_TEST_CASE").map { String(cString: $0) }
 private let careful = Strategy(mayInterrupt: false)
 
+/// All cases take too long for each run. So a run takes a share, which changes with the commit. `Tests/run reconcile` runs all.
+private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
+    if let chosenCase { return name.contains(chosenCase) }
+    let commit = getenv("GLM_TEST_COMMIT").map { String(cString: $0) } ?? ""
+    return isThorough || ((commit + name).utf8.fnv1a >> 8) % share == 0
+}
+
 @Suite struct ReconcileTests {
     /// - Returns: whether the client is content.
     @discardableResult
@@ -38,7 +45,6 @@ private let careful = Strategy(mayInterrupt: false)
 
     // MARK: - Every fault at every step
 
-    /// Every change runs one case in 53. `Tests/run thorough` runs all.
     @Test(arguments: Layout.all, Change.allCases)
     func `the client is served again after every fault at every step of an order`(
         layout: Layout, change: Change
@@ -65,7 +71,7 @@ private let careful = Strategy(mayInterrupt: false)
                         "\(layout): \(change) \(strategy.mayInterrupt) step \(index) fault \(number)."
                     // The faults of one step hit different nodes.
                     let node = step.nodes[Int(name.utf8.fnv1a >> 32) % step.nodes.count].node
-                    guard chosenCase.map(name.contains) ?? (isThorough || name.utf8.fnv1a % 53 == 0)
+                    guard isChosen(name, oneIn: 53)
                     else { continue }
                     var faulty = step
                     faulty.inject(Fault.all(on: node)[number])
@@ -117,20 +123,22 @@ private let careful = Strategy(mayInterrupt: false)
 
     // MARK: - Months
 
-    @Test(arguments: 1...(isThorough || chosenCase != nil ? 140 : 7) as ClosedRange<UInt64>)
+    @Test(arguments: 1...140 as ClosedRange<UInt64>)
     func `a month with faults that stay with a node needs no operator`(seed: UInt64) throws {
         let name = "month \(seed)."
-        guard chosenCase.map(name.contains) ?? true else { return }
+        guard isChosen(name, oneIn: 14) else { return }
         var chance = SeededGenerator(seed: seed)
         let layout = Layout.all[Int(seed) % Layout.all.count]
         var world = try layout.world(load: chance.duration(in: .seconds(360)...(.seconds(2400))))
         while world.now < .seconds(30 * 86_400), world.client.complaint == nil {
+            world.hasRequests = chance.chance(0.7)
             let node = chance.pick(world.nodes).node
             if chance.chance(0.25) {
-                // A fallback ends only by an order that interrupts, and this test gives none.
-                if !world.state.isFallback,
-                    let order = chance.pick(Change.allCases).order(in: world, careful)
+                let isAccepted = chance.chance(0.5)
+                if let order = chance.pick(Change.allCases).order(
+                    in: world, isAccepted ? Strategy() : careful)
                 {
+                    if isAccepted { world.client.acceptsInterruption = true }
                     world.give(order)
                 }
                 for node in world.client.drained.sorted() {
@@ -146,6 +154,8 @@ private let careful = Strategy(mayInterrupt: false)
                 for: chance.duration(
                     in: .seconds(10)...(.seconds(chance.chance(0.5) ? 3600 : 2 * 86_400))))
         }
+        // The last defect is mended within three days.
+        world.run(for: .seconds(3 * 86_400) + world.client.convergenceTime(in: world))
         check(world, name)
     }
 
@@ -180,7 +190,8 @@ private let careful = Strategy(mayInterrupt: false)
             world.state.taints.map(\.node) == [node]
                 && world.state.taints.map(\.effect) == [.preferNoSchedule])
         world.run(for: FailureSeries.memory)
-        #expect(world.state.taints.isEmpty && world.loads == loads + 2)
+        #expect(
+            world.state.taints(of: node, at: world.stamp.time).isEmpty && world.loads == loads + 2)
     }
 
     @Test func `a prefill node that cannot reach decode ends no other group`() throws {

@@ -69,7 +69,7 @@ import Testing
         new.fallbacks = [a.profile]
         state.take(.apply(new))
         let wanted = state.revision
-        state.switchOver(to: a, by: .fallback(of: wanted), Fixture.stamp)
+        state.switchOver(to: a, Fixture.stamp)
         let order = Order.scale([RoleCount(a.profile.roles[0].role, groups: 3)])
         #expect(state.refusal(order) == .fallbackRuns(wanted: wanted))
     }

@@ -152,10 +152,15 @@ struct Client {
                 "healthy nodes suffice, and the client had no answer for \(Int(needlessHarm.inSeconds)) s"
             )
         }
-        if world.now >= max(lastChange, world.storageReturns) + convergenceTime(in: world),
-            let lack = lack(of: wanted, in: world)
-        {
+        guard world.now >= max(lastChange, world.storageReturns) + convergenceTime(in: world) else {
+            return
+        }
+        if let lack = lack(of: wanted, in: world) {
             complain("the cluster does not converge: \(lack)")
+        }
+        // The consent ends with its order.
+        if world.defects.isEmpty, world.absences.isEmpty, world.held.isEmpty {
+            acceptsInterruption = false
         }
     }
 

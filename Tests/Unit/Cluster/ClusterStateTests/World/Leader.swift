@@ -49,7 +49,11 @@ struct Leader {
         for (instance, view) in views {
             seen.instances[instance.id] = facts(of: instance, view, world)
         }
-        let remains = remains(world, seen)
+        seen.isIdle = !world.hasRequests
+        for left in world.unkillable where seen.absences[left.node] == nil {
+            seen.lingering[left] = age(of: "\(left.shard) \(left.node)", world)
+        }
+        let remains = remains(world, seen).filter { world.state.stuckShard(on: $0.node) == nil }
         for old in world.state.retired where !old.isRunning {
             seen.instances[old.id, default: InstanceFacts()].isGone = !remains.contains {
                 $0.shard.id == old.id
@@ -81,8 +85,8 @@ struct Leader {
                 report: absence == nil
                     ? report(of: instance.shard(NodeRank(rank)), on: node, world) : nil)
         }
-        var view = GroupView(ranks: ranks)
-        view.hasServed = instance.hasServed || !instance.role.isEngine
+        var view = world.state.view(of: instance, ranks: ranks)
+        view.isPartnerSilent = world.state.isPartnerSilent(of: instance, seen.absences)
         return view
     }
 
@@ -126,6 +130,7 @@ struct Leader {
         machines[instance.id] = machine
         if let due = machine.nextDeadline { look(at: due - .zero) }
         facts.health = view.health
+        facts.awaitsNetwork = judgement.awaitsNetwork
         facts.answers =
             judgement.answers == .unknown && !instance.hasServed ? .no : judgement.answers
         facts.healthyFor = judgement.healthySince.map { world.instant - $0 }
@@ -142,11 +147,17 @@ struct Leader {
     private func diagnosed(_ cause: EndCause, _ instance: Instance, _ world: World) -> EndCause {
         guard cause.isFailure, let death = world.engines[instance.id]?.death else { return cause }
         let time = TimeSpan(earliest: 0, latest: 0)
-        let kind = instance.hasServed ? "process-crashed" : "exception"
+        let kind = instance.hasServed ? "process-killed" : "exception"
+        // Each defective node has an error of its own.
+        let defective = world.nodes.firstIndex {
+            instance.has($0.node) && world.defects[$0.node] != nil
+        }
+        let line =
+            "error " + String(repeating: "x", count: death.node == nil ? 1 : (defective ?? -1) + 3)
         let findings = instance.nodes.enumerated().filter { death.node ?? $1 == $1 }.map {
             RankFinding(
                 rank: NodeRank($0), node: $1,
-                finding: LogFinding(kind: kind, line: "an error", time: time), time: time)
+                finding: LogFinding(kind: kind, line: line, time: time), time: time)
         }
         return EndCause(
             cause.reason, diagnosis: Diagnoser.diagnose(findings, nodes: instance.nodes))

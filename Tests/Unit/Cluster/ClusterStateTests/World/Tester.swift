@@ -24,7 +24,7 @@ struct Tester {
                 && !view.isBroken(at: now)
         }.map(\.0)
         canary.watch(
-            tested.map { subject($0, state) },
+            tested.map(state.canaryEngine),
             canPair: { prefill, decode in
                 let pair = [prefill.id, decode.id].compactMap(state.instance)
                 return state.canPair(pair[0], pair[1])
@@ -55,15 +55,6 @@ struct Tester {
         }
         if isChanging { changedAt = world.now }
         isInDoubt = world.now - max(changedAt, world.client.lastChange) < Leader.findingTime
-    }
-
-    private func subject(_ instance: Instance, _ state: ReplicatedState) -> CanaryEngine {
-        var engine = CanaryEngine(instance.shard(.master))
-        engine.revision = instance.revision
-        engine.rightAnswers = state.rightAnswers(ofRevision: instance.revision) ?? []
-        engine.isTestable = state.isTestable(instance)
-        engine.awaitsTest = instance.isPending || instance.isEjected
-        return engine
     }
 
     private func answer(to call: CanaryCall, in world: World) -> CanaryAnswer {

@@ -1,0 +1,37 @@
+// During a pause the leader ends and moves nothing by itself. It still watches, and it carries out orders.
+
+public import Base
+import Supervision
+
+/// An operator's `pause`.
+public struct Pause: Codable, Hashable, Sendable {
+    public let since: WallTime
+    /// Nil if it lasts until `resume`.
+    public let until: WallTime?
+    public let askedBy: Requester?
+}
+
+// The events have the form `external`, because an agent of 2.0.0 could not read a new one.
+extension ReplicatedState {
+    mutating func pause(for time: Duration?, _ stamp: Stamp) {
+        pause = Pause(
+            since: pause?.since ?? stamp.time, until: time.map { stamp.time + $0 },
+            askedBy: stamp.askedBy)
+        let limit = pause?.until.map { " until \($0.secondText)" } ?? ""
+        note(stamp, .ordered(.external("a pause of all repairs" + limit)))
+    }
+
+    mutating func resume(_ stamp: Stamp) {
+        guard let ended = pause.take() else { return }
+        let isOver = ended.until.map { $0 <= stamp.time } ?? false
+        note(
+            stamp,
+            .ordered(.external("the end of the pause" + (isOver ? ", by its time limit" : ""))))
+    }
+}
+
+extension PlanRules {
+    func expirePause(_ next: inout ReplicatedState) {
+        if let until = state.pause?.until, situation.hasCome(until) { next.resume(stamp) }
+    }
+}

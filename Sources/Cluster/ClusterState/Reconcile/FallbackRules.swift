@@ -1,0 +1,152 @@
+// Which variant of the wanted deployment runs. A fallback runs while the wanted one cannot, and ends by itself.
+
+import Base
+import Doctor
+import Planning
+import Profiles
+import Supervision
+
+struct FallbackRules: Rules {
+    let situation: Situation
+
+    init(_ situation: Situation) { self.situation = situation }
+
+    /// Nil if there is nothing to choose, or if the plan must change first.
+    private var wanted: Deployment? {
+        guard situation.isPlanCurrent, seen.orphans.isEmpty,
+            let wanted = state.wantedRevision?.deployment, !wanted.fallbacks.isEmpty
+        else { return nil }
+        return wanted
+    }
+
+    /// Whether each role gets a group on nodes that can start one.
+    private func fits(_ variant: Deployment) -> Bool {
+        let candidates = situation.nodes.candidates().excluding(fromPenalty: Candidate.unfitPenalty)
+            .map {
+                seen.absences[$0.node] != nil && !state.runsEngine(on: $0.node)
+                    ? $0.with(.unusable) : $0
+            }
+        let holdings = situation.nodes.holdings(on: candidates)
+        let plan = situation.schedule(variant, on: candidates, keeping: holdings)
+        return holdings.missingRoles(in: plan, of: variant.profile).isEmpty
+    }
+
+    // MARK: - The begin
+
+    /// If a role cannot run, the next variant that fits is tried. The wanted deployment follows the last fallback.
+    func fallBack(_ next: inout ReplicatedState) {
+        guard let wanted else { return }
+        let serving = state.isFallback ? nil : state.servingFallback
+        // The nodes of a retired instance become free when it gets no more requests.
+        guard serving != nil || !state.isServing && !state.workers.contains(where: \.isRetired),
+            deployment.profile.roles.contains(where: {
+                cannotRun($0.role, isReturn: serving != nil)
+            })
+        else { return }
+        let variants = wanted.variants
+        let index = variants.firstIndex(of: deployment) ?? 0
+        let others = variants[(index + 1)...] + variants[..<index]
+        if let variant = others.first(where: { $0 == serving }) ?? others.first(where: fits) {
+            next.switchOver(to: variant, stamp)
+        }
+    }
+
+    /// `isReturn`: a fallback still serves, so one failure is enough.
+    private func cannotRun(_ role: Role, isReturn: Bool) -> Bool {
+        let runs = state.current.contains {
+            $0.role == role && (!isReturn || $0.revision == state.revision)
+        }
+        // A new cluster waits for its nodes.
+        let hasBegun =
+            state.provenRevision > 0 || state.isFallback
+            || state.instances.contains { $0.role == role }
+        guard let plan = state.plan, !runs, hasBegun else { return false }
+        // After a power cut, the nodes do not all boot at the same time.
+        let grace = max(timing.planGrace, state.patience(of: role.group(0)))
+        guard seen.hasSurvivor || isReturn || situation.hasPassed(grace, seen.leadsFor) else {
+            return false
+        }
+        if situation.nodes.holdings.missingRoles(in: plan, of: deployment.profile).contains(role) {
+            return true
+        }
+        let groups = plan.groups.filter { $0.role == role && state.isWanted($0.name) }
+        if isReturn {
+            return groups.allSatisfy(hasFailedOrIsBlocked) || groups.contains(where: blocksReturn)
+        }
+        return !groups.isEmpty && groups.allSatisfy(hasNoRepairLeft)
+    }
+
+    /// The fallback ends only when all groups that take its nodes can start.
+    private func blocksReturn(_ group: Assignment) -> Bool {
+        state.isSuccessor(group) && hasFailedOrIsBlocked(group)
+    }
+
+    private func hasNoRepairLeft(_ group: Assignment) -> Bool {
+        if hasUnfitNode(group) { return true }
+        // By then, each node has had its turn to be replaced.
+        let limit = timing.obstacleLimit * (group.nodes.count + 2)
+        let isBlocked =
+            seen[group.name].gate.examination?.blockedFor.values.contains { $0 >= limit } ?? false
+        let isBudgetUsed =
+            state.hasFailed(group.name)
+            && state.record(of: group.name).series.count >= timing.restartBudget
+        return (isBlocked || isBudgetUsed) && state.hasServed(group.name)
+    }
+
+    // MARK: - The return
+
+    /// Records since when the wanted deployment could return.
+    func watchReturn(_ next: inout ReplicatedState) {
+        guard state.isFallback, let wanted, !seen.isPreview else { return }
+        let isAllowed = wanted.policy.returnsFromFallback && state.maintenance?.fallback == nil
+        let isStarted = state.plan?.names.allSatisfy(state.isWanted) ?? false
+        // The clock of a new leader may be behind.
+        let since = min(state.fallback.fitsSince ?? stamp.time, stamp.time)
+        next.fallback.fitsSince = isAllowed && isStarted && fits(wanted) ? since : nil
+    }
+
+    func returnToWanted(_ next: inout ReplicatedState) {
+        guard let times = state.returnTimes, let wanted, !seen.isPreview else { return }
+        if isLoadDue || state.isServing && isTimeToReturn(to: wanted, times) {
+            next.switchOver(to: wanted, stamp)
+        }
+    }
+
+    /// Whether the fallback has served, and a role of it must now load again.
+    private var isLoadDue: Bool {
+        state.provenRevision == state.revision
+            && deployment.profile.roles.contains { role in
+                !state.running.contains { $0.role == role.role && $0.stage != .withdrawn }
+                    && !state.retired.contains { $0.role == role.role }
+            }
+    }
+
+    private func isTimeToReturn(to wanted: Deployment, _ times: ReturnTimes) -> Bool {
+        if situation.hasCome(times.latest) { return true }
+        if situation.hasCome(times.earliest), seen.isIdle { return true }
+        guard situation.hasCome(times.withoutInterruption) else { return false }
+        // Routers cannot change between mixed and separate roles while they run.
+        guard wanted.profile.roles.map(\.role) == deployment.profile.roles.map(\.role) else {
+            return false
+        }
+        return !Preview(of: [.apply(wanted)], in: situation.nodes).interrupts
+    }
+}
+
+extension Rules {
+    /// Whether the plan has left a group on a node where it cannot start.
+    func hasUnfitNode(_ group: Assignment) -> Bool {
+        let obstacles = seen[group.name].gate.examination?.obstacles ?? []
+        return state.taints.contains { taint in
+            guard taint.isProof, group.rank(of: taint.node) != nil else { return false }
+            return taint.stuckShard != nil || obstacles.contains { $0.node == taint.node }
+        }
+    }
+
+    /// Whether the first attempt of a group under the revision in force has come to nothing.
+    func hasFailedOrIsBlocked(_ group: Assignment) -> Bool {
+        state.hasFailed(group.name) || hasUnfitNode(group)
+            || seen[group.name].gate.examination?.hasBlocked(group.nodes, for: timing.obstacleLimit)
+                == true
+    }
+}

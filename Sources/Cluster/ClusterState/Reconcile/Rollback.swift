@@ -1,0 +1,169 @@
+// The one rule for a rollback. An operator's change is *on trial* until it is good. If it fails before that, `lastGood` returns.
+
+import Base
+import Doctor
+import Planning
+import Profiles
+import Supervision
+
+struct Rollback: Rules {
+    let situation: Situation
+
+    init(_ situation: Situation) { self.situation = situation }
+
+    private typealias Evidence = (id: InstanceID, reason: EndReason)
+
+    /// Marks the revision in force as proven, and later as good.
+    func promote(_ next: inout ReplicatedState) {
+        let last = state.revisions.count - 1
+        guard !state.revisions[last].isGood, state.plan?.revision == state.revision,
+            state.running.allSatisfy(isRolledOut)
+        else { return }
+        let roles = deployment.profile.counts.filter { $0.groups > 0 }.map { count in
+            state.instances.filter { $0.takesTraffic && $0.role == count.role }
+        }
+        guard !roles.contains([]) else { return }
+        next.revisions[last].isProven = true
+        next.revisions[last].isGood = roles.allSatisfy { $0.contains(where: isSteady) }
+    }
+
+    private func isRolledOut(_ instance: Instance) -> Bool {
+        if instance.stage == .withdrawn { return true }
+        return instance.revision == state.revision
+            && (!instance.isPending || state.record(of: instance.name).isFailing)
+    }
+
+    private func isSteady(_ instance: Instance) -> Bool {
+        guard hasAnswered(instance), let time = seen[instance].healthyFor else { return false }
+        return situation.hasPassed(timing.settleAfter, time)
+    }
+
+    /// Where no test can show a right answer, the probe must do.
+    private func hasAnswered(_ instance: Instance) -> Bool {
+        hasTests && instance.role.isEngine ? instance.hasPassed : instance.servesSince != nil
+    }
+
+    func rollBack(_ next: inout ReplicatedState) {
+        guard state.hasTrial, let plan = state.plan, plan.revision == state.revision else { return }
+        for group in plan.groups where state.isWanted(group.name) {
+            if let evidence = failure(of: group) ?? obstacle(to: group) {
+                return next.rollBack(failed: evidence.id, evidence.reason, stamp)
+            }
+        }
+    }
+
+    /// Whether a group of this role shows that the revision in force can serve.
+    private func works(_ role: Role) -> Bool {
+        state.current.contains {
+            $0.role == role && $0.revision == state.revision && hasAnswered($0)
+        }
+    }
+
+    /// The last failure of a group, if it shows that the change is bad.
+    private func failure(of group: Assignment) -> Evidence? {
+        let record = state.record(of: group.name)
+        guard record.trialFailures > 0, let cause = record.failureOfLatest?.cause, cause.isFailure,
+            let failed = state.instance(record.id)
+        else { return nil }
+        let isBad: Bool
+        if works(group.role) {
+            // One group that fails beside a healthy one has a fault of its own.
+            isBad =
+                state.groups.count {
+                    $0.name.role == group.role && $0.trialFailures > 0 && !$0.failedBeforeChange
+                } > 1
+        } else if record.failedBeforeChange {
+            // It decides only when the service would otherwise stay down.
+            let isExhausted = record.isGivenUp || record.trialFailures >= timing.restartBudget
+            isBad = isExhausted && !state.current.contains { $0.role == group.role }
+        } else {
+            let failsTests = !hasAnswered(failed) || cause.reason.isHang
+            isBad = record.trialFailures > 1 || failsTests && state.isOnTrial(failed.assignment)
+        }
+        return isBad ? (record.id, cause.reason) : nil
+    }
+
+    /// The finding of the launch gate that has kept the change from starting for too long. A change may wait for its weights
+    /// or its software only while the old groups serve.
+    private func obstacle(to group: Assignment) -> Evidence? {
+        guard let found = seen[group.name].gate.examination,
+            let finding = found.obstacles.first(where: { !state.isOfRunningEngine($0) }),
+            state.isOnTrial(group)
+        else { return nil }
+        let record = state.record(of: group.name)
+        let isOverdue = found.hasBlocked(group.nodes, for: timing.obstacleLimit)
+        let isOfChange = found.obstacles.contains { [.weights, .versions].contains($0.check) }
+        let isBad: Bool
+        if record.hasCurrent || state.servingPredecessor(of: group.name) != nil {
+            isBad = isOverdue
+        } else if works(group.role) || record.failedBeforeChange && hasSoundPeer(group.name) {
+            isBad = false
+        } else {
+            isBad = state.isServing ? isOverdue : isOfChange
+        }
+        guard isBad else { return nil }
+        let rank = finding.node.flatMap(group.rank) ?? .master
+        let problem = RankProblem(
+            RankPlace(rank, on: group.nodes[rank.value]), .exited, .launchFailed(finding.text))
+        return (InstanceID(group.name, record.nextGeneration), .rankFailed(problem))
+    }
+}
+
+extension ReplicatedState {
+    /// Whether an operator's change is not good yet, and an earlier revision could return.
+    var hasTrial: Bool {
+        guard let wanted = wantedRevision, case .order = wanted.author, let lastGood else {
+            return false
+        }
+        return lastGood.number < wanted.number
+    }
+
+    /// Whether a group has its launch from the change on trial.
+    func isOnTrial(_ group: Assignment) -> Bool {
+        guard hasTrial, let lastGood else { return false }
+        let goodFallbacks = revisions.filter { $0.isGood && $0.number > lastGood.number }.map(
+            \.deployment)
+        return !(lastGood.deployment.variants + goodFallbacks).contains { $0.runsTheSame(group) }
+    }
+
+    /// Whether the change on trial may have caused the failure of an instance. A changed engine can crash its partners too.
+    func judgesChange(_ failed: Instance) -> Bool {
+        guard hasTrial, failed.revision == revision else { return false }
+        if isOnTrial(failed.assignment) { return true }
+        return failed.takesTraffic && failed.role.isEngine
+            && workers.contains { isOnTrial($0.assignment) }
+    }
+
+    /// Notes the groups that fail before a change begins.
+    mutating func markFailingGroups() {
+        for record in groups where plan?.contains(record.name) ?? false {
+            let current = current(of: record.name)
+            let hasFault =
+                record.failures > 0 || record.lastEnd?.kind == .nodeLost
+                || current?.isEjected == true
+            if record.isFailing || hasFault && current?.takesTraffic != true {
+                update(record.name) { $0.failedBeforeChange = true }
+            }
+        }
+    }
+
+    /// Makes `lastGood` the wanted revision again. The failures of the change count against no node.
+    fileprivate mutating func rollBack(failed: InstanceID, _ reason: EndReason, _ stamp: Stamp) {
+        guard let good = lastGood, let bad = wantedRevision else { return }
+        for record in groups where record.trialFailures > 0 && !record.failedBeforeChange {
+            removeSuspicions(at: stamp.time) {
+                $0.cause == .failures(of: record.name) && $0.since >= bad.time
+            }
+        }
+        for index in revisions.indices where revisions[index].number >= bad.number {
+            revisions[index].isProven = false
+        }
+        let fallback = servingFallback?.profile
+        add(
+            good.deployment, by: .undo(of: bad.number, failed, reason),
+            Strategy(mayBorrow: bad.strategy.mayBorrow, mayInterrupt: bad.strategy.mayInterrupt),
+            stamp)
+        reviveAll()
+        stay(on: fallback, stamp)
+    }
+}
