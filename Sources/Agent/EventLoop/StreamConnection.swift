@@ -130,6 +130,13 @@ public final class StreamConnection {
         uv_tcp_keepalive(raw, 1, 15)
     }
 
+    /// Keeps an idle stream open while its peer is silent. Otherwise the keepalive probes close it after 25 s.
+    /// Call it after the stream has opened.
+    public func disableKeepAlive() {
+        guard isTCP, let raw = handle.raw(as: uv_tcp_t.self) else { return }
+        uv_tcp_keepalive(raw, 0, 0)
+    }
+
     /// Closes the stream with ``StreamCloseReason/timedOut`` if the peer does not acknowledge sent bytes within this
     /// time. The default of the system is about a quarter of an hour.
     public func limitUnacknowledged(to limit: Duration) {

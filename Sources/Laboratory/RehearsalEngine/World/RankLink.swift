@@ -39,6 +39,8 @@ final class RankLink {
     var peerName: String { connection?.peerName ?? "nobody" }
     var localHost: String? { connection?.localEndpoint?.host }
 
+    func disableKeepAlive() { connection?.disableKeepAlive() }
+
     func send(_ frame: RankFrame) {
         guard let connection, !connection.write(frame.bytes) else { return }
         if connection.closeReason == nil { fail("does not read what it is sent") }

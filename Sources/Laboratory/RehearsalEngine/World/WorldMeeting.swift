@@ -82,6 +82,8 @@ final class WorldMeeting {
             return fail("the table of addresses has \(nodes.count) entries")
         }
         for (rank, link) in links {
+            // The ranks of SGLang outlast a cut of the network. A rank that exits still closes its connections.
+            link.disableKeepAlive()
             link.onFrame = { [weak self] in self?.onEvent(.frame($0, rank: rank)) }
             link.onClosed = { [weak self] in self?.onEvent(.lost(rank: rank, reason: $0)) }
         }
