@@ -33,7 +33,7 @@ final class ShardRunner {
     /// Shards from an earlier run whose state is still unknown, and what happens when none is left.
     private var unknown: Set<ShardID> = []
     private var onAllKnown: () -> Void = {}
-    /// Remaining processes of shards whose shim is gone.
+    /// The processes of each shard that SIGKILL does not end.
     private var lingering: [ShardID: [Int32]] = [:]
     /// The names of shards that run here without a record.
     private var abandoned: Set<String> = []

@@ -11,7 +11,7 @@ public enum ShardEvent: Hashable, Sendable {
     /// if the engine has not started or is being ended, or a remaining process if the shim is gone. It is nil if
     /// nothing could be found out in time.
     case adopted(processID: Int32?)
-    /// The shim is gone, and SIGKILL does not end these processes. They hang in the kernel and keep their resources.
+    /// SIGKILL does not end these processes. They hang in the kernel and keep their resources.
     case lingers(processIDs: [Int32])
     /// New schedulers were found, or one has ended.
     case schedulers(SchedulerReport)

@@ -190,11 +190,13 @@ final class ShardLink {
     /// Reports a shard that does not end, so that nobody waits forever. A process, the examination or a disk may hang
     /// in the kernel. The shard does not count as ended, because the remaining processes hold dies and ports.
     private func lingers() {
-        guard !hasEnded, connection == nil else { return }
-        if isAdopted || !leftovers.isEmpty { reportStart(leftovers.first) }
-        guard !leftovers.isEmpty else { return }
+        guard !hasEnded else { return }
+        let reportedByShim = lastStatus?.remaining ?? []
+        let remaining = connection == nil ? leftovers : reportedByShim
+        if isAdopted || !remaining.isEmpty { reportStart(remaining.first) }
+        guard !remaining.isEmpty else { return }
         hasReportedLingering = true
-        onEvent(.lingers(processIDs: leftovers))
+        onEvent(.lingers(processIDs: remaining))
     }
 
     private func tryAgain() {
@@ -238,11 +240,21 @@ final class ShardLink {
         defer { report(status.address) }
         lastStatus = status
         if isEnding { acknowledgeTimer?.cancel() }
+        if !status.remaining.isEmpty { watchRemaining() }
         guard status.phase == .running, let engine = status.engine else {
             return stopWatching()
         }
         reportStart(engine.processID)
         watchSchedulers(of: engine)
+    }
+
+    /// A large engine needs seconds to free its memory after SIGKILL, so the first report waits for `lingerLimit`.
+    private func watchRemaining() {
+        if hasReportedLingering {
+            lingers()
+        } else if lingerTimer?.isArmed == false {
+            lingerTimer?.arm(after: lingerLimit)
+        }
     }
 
     private func report(_ new: AddressState?) {

@@ -97,7 +97,7 @@ extension NodeNote {
         case .unkillable(let shard, let processIDs):
             "SIGKILL does not end \(processIDs.count == 1 ? "process" : "processes") "
                 + processIDs.map { "\($0)" }.joined(separator: ", ")
-                + " of \(shard), whose shim is gone. They hang in the kernel (see `dmesg`), and no engine starts "
+                + " of \(shard). They hang in the kernel (see `dmesg`), and no engine starts "
                 + "here before they have ended. If they do not end, reboot this node"
         case .abandoned(let shard, let command):
             "\(shard) runs here without a record, probably because a state directory was emptied. "

@@ -187,6 +187,30 @@ extension EnginesTests {
             #expect(bench.end == .stopped(.unknown))
         }
 
+        @Test(
+            .enabled(if: FrozenDisk.isPossible, "a small disk is mounted and frozen"),
+            arguments: [true, false])
+        func `a process that hangs in the kernel is reported while its shim lives`(
+            isMain: Bool
+        ) throws {
+            let disk = try FrozenDisk()
+            defer { disk.remove() }
+            try disk.freeze()
+            let bench = try Workbench()
+            bench.host.lingerLimit = .milliseconds(600)
+            let hang = "exec dd if=/dev/zero of=\(disk.path)/file count=1"
+            bench.launch(script: isMain ? hang : "(note; \(hang)) & exec sleep 1000")
+            let count = isMain ? 1 : 2
+            #expect(bench.runToStart() && bench.run { bench.pids.count == count })
+            let hung = try #require(bench.pids.last)
+            #expect(bench.run { hasThreadInKernel(hung) })
+            bench.host.stop(bench.shard, grace: .zero)
+            #expect(bench.run { bench.events.contains(.lingers(processIDs: [hung])) })
+            #expect(bench.end == nil)
+            disk.thaw()
+            #expect(bench.runToEnd())
+        }
+
         /// Checks twenty times in a row, because a process that loads its program from disk also
         /// waits there briefly.
         private func hasThreadInKernel(_ process: Int32) -> Bool {
