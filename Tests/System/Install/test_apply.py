@@ -271,6 +271,7 @@ class LateKey(Cluster):
 class DeadNode(Cluster):
     def test_a_dead_node_keeps_the_fallback_but_not_the_old_key(self):
         self.init("--endpoint", "198.18.0.100")
+        self.append("fallback_return: manual")
         self.network.link(4, "down")
         self.apply(code=3, says=["left out: node-4", "the groups start when enough nodes answer"])
         self.network.link(4, "up")
