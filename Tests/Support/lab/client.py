@@ -89,7 +89,7 @@ class Client:
     """Asks the questions in turn until the end of `with`, and then waits for the open chats.
 
     A chat begins every `pause` seconds. With `users`, each user waits for an answer and then for `pause` seconds.
-    `chats` has the results in the order of their ends. `url` may be changed at any time.
+    `chats` has the results in the order of their ends. `url` and `is_quiet` may be changed at any time.
     """
 
     def __init__(self, url, questions=(Question(),), users=None, pause=0.5, timeout=15, headers=()):
@@ -98,6 +98,7 @@ class Client:
         self._is_over = threading.Event()
         self._pool = concurrent.futures.ThreadPoolExecutor(1000)
         self._tasks = []
+        self.is_quiet = False
 
     def __enter__(self):
         self._loops = [self._pool.submit(self._repeat) for _ in range(self._users or 1)]
@@ -121,4 +122,6 @@ class Client:
             self._is_over.wait(self._pause)
 
     def _chat(self):
+        if self.is_quiet:
+            return
         self.chats.append(chat(self.url, next(self._questions), timeout=self._timeout, headers=self._headers))

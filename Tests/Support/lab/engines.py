@@ -20,10 +20,10 @@ class Rehearsal:
     """The rehearsal engine, which the agents take for SGLang. `router` is the real `sglang_router` or a stand-in for `sgl-router`."""
 
     name, weights = "rehearsal", "/nonexistent/weights"
-    load_seconds = 12
 
-    def __init__(self, router="sglang_router"):
+    def __init__(self, router="sglang_router", load_seconds=12):
         self._router = router
+        self.load_seconds = load_seconds
 
     def install(self, cluster):
         """Returns the shell commands that take the arguments of Python: for an engine, and for all else."""

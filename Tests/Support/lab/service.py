@@ -15,6 +15,11 @@ PYTHON = """\
 #!/bin/sh
 if [ "$1 $2" = "-m sglang.launch_server" ]; then
     echo "$GLM_AGENT_GROUP $GLM_AGENT_GENERATION" >>"{}/loads"
+    if [ -e "$GLM_AGENT_STATE/../broken" ]; then
+        sleep 3
+        echo "OSError: [Errno 5] Input/output error"
+        exit 1
+    fi
     {} "$@"
 fi
 {} "$@"

@@ -1,24 +1,52 @@
 """The steps of scenarios: faults, orders and waits. Each works with both engines. `Service.find` explains the targets."""
 
+import concurrent.futures
 import inspect
 import os
+import pathlib
 import re
 import signal
+import sys
 import time
 
-from .client import ask
+from .client import Question, ask, chat
 from .commands import LabError, parent, run, wait_for
 from .engines import ADMIN_KEY
 from .service import ADDRESS, PORT, START_SECONDS
 
 # The agents, the routers, and the HTTP servers of the engines.
 UNBLOCKED_PORTS = f"{{ 7600, 7601, {PORT}, 8000, 8001 }}"
+# The variables that these changes give to decode.
+DECODE_CHANGES = {
+    "crashing-decode": {"GLM_REHEARSAL_FAULT": "crash-after:5"},
+    "later-crashing-decode": {"GLM_REHEARSAL_FAULT": "crash-after:40"},
+    "wrong-decode": {"GLM_REHEARSAL_FAULT": "nonsense"},
+    "long-warmup": {"GLM_REHEARSAL_WARMUP_SECONDS": 8},
+}
+TRACER = """
+import ctypes, signal, sys
+PTRACE_SEIZE, PTRACE_O_TRACEEXIT = 0x4206, 0x40
+ctypes.CDLL(None).ptrace(PTRACE_SEIZE, int(sys.argv[1]), None, ctypes.c_long(PTRACE_O_TRACEEXIT))
+signal.pause()
+"""
+
+
+def values_at(document, path):
+    """The values at a path such as `members.taints`. A list stands for its elements."""
+    if isinstance(document, list):
+        return [value for element in document for value in values_at(element, path)]
+    if not path or document is None:
+        return [document]
+    key, _, rest = path.partition(".")
+    return values_at(document.get(key), rest)
 
 
 class Steps:
     def __init__(self, service):
         self.service, self.network = service, service.network
-        self._load_limit = 150 if service.engine.load_seconds else START_SECONDS
+        self._load_limit = 140 + service.engine.load_seconds if service.engine.load_seconds else START_SECONDS
+        self._options = ()
+        self.client = None
 
     @classmethod
     def parse(cls, text):
@@ -57,6 +85,27 @@ class Steps:
     def await_groups(self, count):
         wait_for(f"{count} ready groups", lambda: self.service.ready_groups() == int(count), self._load_limit, pause=1)
 
+    def await_ready(self, name, seconds):
+        """The deployment that runs now need not have this group."""
+        def is_ready():
+            groups = self.service.status().get("groups", [])
+            return any(group["name"] == name and group["state"] == "ready" for group in groups)
+        wait_for(f"{name} to be ready", is_ready, float(seconds), pause=1)
+
+    def await_field(self, path, seconds=10):
+        """Waits until a field of the status is not null, false, 0 or empty."""
+        wait_for(f"{path} in the status", lambda: any(values_at(self.service.status(), path)), float(seconds), pause=1)
+
+    def expect_no(self, path):
+        def is_clear():
+            status = self.service.status()
+            return status and not any(values_at(status, path))
+        wait_for(f"a status without {path}", is_clear, 10, details=lambda: values_at(self.service.status(), path))
+
+    def expect_loads(self, count):
+        if len(loads := self.service.loads()) != int(count):
+            raise LabError(f"expected {count} loads, found {sorted(loads)}")
+
     def await_loads(self, count):
         """The loads at the start count too."""
         wait_for(f"{count} loads", lambda: len(self.service.loads()) >= int(count), self._load_limit)
@@ -84,26 +133,54 @@ class Steps:
         log, text = self.service.shard(shard) / "log/engine.log", " ".join(words)
         wait_for(f"{shard} to log: {text}", lambda: text.encode() in log.read_bytes(), 30)
 
-    # Orders. None has --yes, so one that would interrupt the service is refused.
+    # The client
+
+    def stop_client(self):
+        self.client.is_quiet = True
+
+    def start_client(self):
+        self.client.is_quiet = False
+
+    def await_answer(self):
+        wait_for("an answer", lambda: not chat(self.service.url, timeout=10).error, self._load_limit, pause=1)
+
+    def begin_stream(self, tokens):
+        pool = concurrent.futures.ThreadPoolExecutor(1)
+        self._stream = pool.submit(chat, self.service.url, Question(tokens=int(tokens)))
+        pool.shutdown(wait=False)
+
+    def await_stream(self):
+        if error := self._stream.result().error:
+            raise LabError(f"the long stream has failed: {error}")
+
+    # Orders. Without `options --yes`, one that would interrupt the service is refused.
+
+    def options(self, *options):
+        """All later orders get them."""
+        self._options = options
+
+    def command(self, *words):
+        """For a command that takes no --timeout."""
+        self.service.glm(*words)
 
     def order(self, *words, check=True):
-        return self.service.glm(*words, "--timeout", "9m", check=check)
+        return self.service.glm(*words, *self._options, "--timeout", "9m", check=check)
 
     def drain(self, target):
         self.order("drain", self.service.find(target)[0])
 
     def change(self, change):
-        """`weights`, `router`, or a role."""
+        """`weights`, `router`, a role, or a name in DECODE_CHANGES."""
         self.order("apply", self._changed_file(change))
 
     def begin_change(self, change):
         self.order("apply", self._changed_file(change), "--no-wait")
 
     def change_in_vain(self, change, *words):
-        """The order must fail with these words."""
+        """The order must exit with 1, and say these words."""
         done = self.order("apply", self._changed_file(change), check=False)
         said = " ".join((done.stdout + done.stderr).split())
-        if done.returncode == 0 or " ".join(words) not in said:
+        if done.returncode != 1 or " ".join(words) not in said:
             raise LabError(f"apply ended with {done.returncode}: {said}")
 
     def _changed_file(self, change):
@@ -115,8 +192,8 @@ class Steps:
             self.network.ip(self.service.stranger, "address", "add", f"{other}/24", "dev", "eth0")
         elif change == "router":
             changed = {"overrides": overrides | {"router": {"arguments": {"--policy": "random"}}}}
-        elif change == "crashing-decode":
-            changed = {"overrides": overrides | {"roles": {"decode": {"environment": {"GLM_REHEARSAL_FAULT": "crash-after:5"}}}}}
+        elif change in DECODE_CHANGES:
+            changed = {"overrides": overrides | {"roles": {"decode": {"environment": DECODE_CHANGES[change]}}}}
         else:
             changed = {"overrides": overrides | {"roles": {change: {"arguments": {"--mem-fraction-static": 0.71}}}}}
         return self.service[1].configure(self.service[1].home / "new.yaml", **changed)
@@ -131,6 +208,22 @@ class Steps:
 
     def thaw(self, target):
         os.kill(self.service.find(target)[1], signal.SIGCONT)
+
+    def hold(self, target):
+        """Until `release`, the process cannot finish its exit, as if it hung in a driver."""
+        self._held = self.service.find(target)[1]
+        self._tracer = self.service.spawn("tracer.log", sys.executable, "-c", TRACER, self._held)
+        status = pathlib.Path(f"/proc/{self._held}/status")
+        wait_for("the tracer", lambda: f"TracerPid:\t{self._tracer.pid}\n" in status.read_text(), 10)
+
+    def expect_held(self, command):
+        self.expect(command, f"does not end process {self._held}")
+
+    def release(self):
+        self._tracer.kill()
+
+    def kill_agent(self, target):
+        self.service.find(target)[0].end()
 
     def kill_shim(self, target):
         os.kill(parent(self.service.find(target)[1]), signal.SIGKILL)
@@ -149,6 +242,13 @@ class Steps:
         self.service.start()
 
     # Faults in engines. A restart of the group ends them.
+
+    def inject(self, group, fault):
+        """Gives a fault to a rehearsal engine as soon as it listens."""
+        def is_taken():
+            url = self.service.group(group)["url"]
+            return url and ask(f"{url}/rehearsal/fault", {"fault": fault})[0] == 200
+        wait_for(f"{group} to take {fault}", is_taken, self._load_limit, pause=0.5)
 
     def fail_write(self, group):
         """The next KV write of this prefill group fails."""
@@ -176,6 +276,17 @@ class Steps:
         self._returned = self.service.lost.pop()
         self.network.link(self._returned.number, "up")
         self._returned.start()
+
+    def break_node(self, target):
+        """Every later start of an engine fails on this node."""
+        (self.service.find(target)[0].home / "broken").touch()
+
+    def unplug(self, target, seconds):
+        self.service.apart.append(node := self.service.find(target)[0])
+        self.network.link(node.number, "down")
+        self.wait(seconds)
+        self.network.link(node.number, "up")
+        self.service.apart.remove(node)
 
     def isolate(self, target):
         """The node keeps its carrier, and hears nobody."""

@@ -65,6 +65,7 @@ def watched(service):
 def measure(service, steps, scenario):
     """Returns the figures and their goals."""
     client, timeout = make_client(service, scenario)
+    steps.client = client
     start_seconds = service.form()
     load_seconds = service.engine.load_seconds or start_seconds
     goals, loads = goals_of(scenario, load_seconds), service.loads()
@@ -103,8 +104,9 @@ def judge(scenario, engine, keeps_logs):
         # A mistake in the scenario must not cost a load.
         make_steps.parse(scenario["steps"])
         goals_of(scenario, load_seconds=0)
+        rehearsal = Rehearsal(scenario["router"], scenario.getint("load"))
         with make_service(
-                Rehearsal(scenario["router"]) if engine == Rehearsal.name else SGLang(), scenario["layout"], scenario.getint("spares"),
+                rehearsal if engine == Rehearsal.name else SGLang(), scenario["layout"], scenario.getint("spares"),
                 scenario.getboolean("tiny"), **json.loads(scenario["settings"])) as service:
             service.keeps_logs = keeps_logs
             try:
