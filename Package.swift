@@ -43,7 +43,7 @@ func path(_ name: String, in room: String?, below top: String = "Sources") -> St
 func module(
     _ name: String, in room: String? = nil, _ dependencies: [Target.Dependency],
     tests: [Target.Dependency] = [], embedsFiles: Bool = false, testExclude: [String] = [],
-    settings: [SwiftSetting] = whole, testSettings: [SwiftSetting] = oneBatch
+    settings: [SwiftSetting] = whole
 ) -> [Target] {
     [
         .target(
@@ -52,7 +52,7 @@ func module(
         .testTarget(
             name: "\(name)Tests", dependencies: [.target(name: name)] + dependencies + tests,
             path: path("\(name)Tests", in: room, below: "Tests/Unit"), exclude: testExclude,
-            swiftSettings: testSettings),
+            swiftSettings: oneBatch),
     ]
 }
 
@@ -127,8 +127,7 @@ let cluster = join(
             "Base", "CBOR", "YAML", "Ascend", "Diagnosis", "Profiles", "Doctor", "Planning",
             "Supervision", "StateStore",
         ],
-        // Its tests simulate months.
-        settings: optimized, testSettings: oneBatch + inDebugBuilds(["-Osize"])),
+        settings: optimized),
     module(
         "WireProtocol", in: "Cluster",
         [

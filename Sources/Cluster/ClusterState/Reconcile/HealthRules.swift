@@ -25,6 +25,7 @@ struct HealthRules: Rules {
             } else if case .sound = facts.health, instance.role.isEngine, !instance.hasPassed {
                 next.update(instance.id) { $0.hasPassed = true }
             } else if let healthy = facts.healthyFor, isOnProbation(instance),
+                hasAnswered(instance),
                 situation.hasPassed(steadyTime(of: instance), healthy)
             {
                 next.settle(instance.id, stamp)

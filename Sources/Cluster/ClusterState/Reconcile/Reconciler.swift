@@ -177,6 +177,11 @@ extension Rules {
         timing.canaryInterval != nil && state.revisions.contains { $0.rightAnswers != nil }
     }
 
+    /// Whether an instance has given a right answer. Where no test can show that, the probe must do.
+    func hasAnswered(_ instance: Instance) -> Bool {
+        hasTests && instance.role.isEngine ? instance.hasPassed : instance.servesSince != nil
+    }
+
     /// Whether another group of the role gets requests, and nothing speaks against it.
     func hasSoundPeer(_ name: GroupName) -> Bool {
         state.workers.contains {

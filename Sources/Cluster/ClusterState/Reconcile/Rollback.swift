@@ -38,11 +38,6 @@ struct Rollback: Rules {
         return situation.hasPassed(timing.settleAfter, time)
     }
 
-    /// Where no test can show a right answer, the probe must do.
-    private func hasAnswered(_ instance: Instance) -> Bool {
-        hasTests && instance.role.isEngine ? instance.hasPassed : instance.servesSince != nil
-    }
-
     func rollBack(_ next: inout ReplicatedState) {
         guard state.hasTrial, let plan = state.plan, plan.revision == state.revision else { return }
         for group in plan.groups where state.isWanted(group.name) {
