@@ -15,7 +15,7 @@ struct ServiceJudge: NodePart {
 
     init(_ view: NodeView, serves: (GroupName) -> Answer) {
         self.view = view
-        let wanted = (view.agreed.state.plan?.wanted ?? []).filter { $0.role != .store }
+        let wanted = view.agreed.state.servingLayout.filter { $0.role != .store }
         // No client reaches a router while nobody holds the floating address.
         let unreached = isAddressUnheld ? addressReports.map(\.router) : []
         roles = wanted.map(\.role).uniqued.map { role in
@@ -44,7 +44,9 @@ struct ServiceJudge: NodePart {
         // The plan of a fallback stays for a moment after the next revision has come.
         let isEnding =
             state.plan?.revision != state.revision && state.service.current?.cause == .fallback
-        if state.isFallback || isEnding { return Service(.reduced, because: .fallback) }
+        if state.isFallback || isEnding || state.servingFallback != nil {
+            return Service(.reduced, because: .fallback)
+        }
         let isKnown = capacity.allSatisfy { !$0.role.isEngine || $0.serving == $0.wanted }
         return isKnown ? Service(.full) : nil
     }
@@ -73,6 +75,7 @@ struct ServiceJudge: NodePart {
         }
         let causes = missing.joined().compactMap(cause(missing:))
         if let first = Service.Cause.allCases.first(where: causes.contains) { return first }
+        if state.isPlannedReturn, recorded.cause == .fallback { return .change }
         // A group that loads without a cause of its own continues what is recorded, such as the loss of another one.
         if !level.isWorse(than: recorded.level), let cause = recorded.cause { return cause }
         // Only an order makes it planned: a group has not ended since the revision that an operator has made.
@@ -146,5 +149,16 @@ struct ServiceJudge: NodePart {
 
     private func absences(in instance: Instance?) -> [Instant] {
         (instance?.nodes ?? []).filter { !view.hostAnswers($0) }.compactMap(absentSince)
+    }
+}
+
+extension ReplicatedState {
+    /// The groups that the service consists of. Those of another layout serve until the planned ones replace them.
+    var servingLayout: [(name: GroupName, role: Role)] {
+        let former = formerLayout.filter(\.isCurrent)
+        guard isServing, !former.isEmpty else {
+            return (plan?.wanted ?? []).map { ($0.name, $0.role) }
+        }
+        return former.map { ($0.name, $0.role) }
     }
 }

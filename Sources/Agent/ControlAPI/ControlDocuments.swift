@@ -62,6 +62,8 @@ public struct WhyAnswer: Codable, Sendable {
     /// The ranks that report a problem. It may explain a group that seems to be healthy.
     public let ranks: [Rank]
     public var starts = StartComparison()
+    /// What the leader does if the wait lasts.
+    public var nextStep: String?
 
     public struct Rank: Codable, Sendable {
         public let rank: Int

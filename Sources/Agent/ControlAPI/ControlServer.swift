@@ -292,10 +292,15 @@ public final class ControlServer {
         }
         let state = source.state
         // The cluster has gone back by itself. One more step would return to the revision that has failed.
-        if case .undo = state.revisions.last?.author { return state.revision }
+        guard let wanted = state.wantedRevision else { return state.revision }
+        if case .undo = wanted.author { return wanted.number }
+        // A fallback was never wanted, so it is no target.
+        let earlier = state.revisions.filter {
+            if case .fallback = $0.author { false } else { $0.number < wanted.number }
+        }.map(\.number)
         // While a rollout runs or has stopped, some generations still run the last good deployment.
-        return state.running.map(\.revision).filter { $0 < state.revision }.max()
-            ?? state.revision - 1
+        return state.running.map(\.revision).filter(earlier.contains).max() ?? earlier.last
+            ?? wanted.number
     }
 
     private func events(_ exchange: Exchange) throws {

@@ -33,7 +33,7 @@ public struct RevisionsAnswer: Codable, Sendable {
                 case .fallback(let wanted):
                     ("the leader, as the fallback of revision \(wanted)", nil)
                 case .retry(let wanted):
-                    ("the leader, because the fallback of revision \(wanted) has failed", nil)
+                    ("the leader, to return from the fallback of revision \(wanted)", nil)
                 case .order(let requester): (requester?.name ?? "an operator", requester?.node)
                 }
             let earlier = state.revisions.filter { $0.number < revision.number }

@@ -17,6 +17,7 @@ extension WhyAnswer {
             restarts: group.restarts, lastFailure: group.lastFailure,
             lastRestart: group.lastRestart,
             ranks: ranks.map { Rank(rank: $0.rank, node: $0.node, state: $0.state, why: $0.why) })
+        nextStep = group.nextStep
     }
 
     private static func waits(_ group: ClusterStatus.Group, isAllStopped: Bool) -> String? {
@@ -83,7 +84,8 @@ extension WhyAnswer {
         // The logs may mislead, so what the agent itself has seen comes first.
         let seen = failure.diagnosis == nil ? [] : ["The agent saw: \(failure.why.printable)"]
         let evidence = failure.evidence.filter { $0 != "Seen: \(failure.why.printable)" }
-        return seen + [what] + evidence + [why, remedy + wait] + rule
+        let advice: [String] = [why, remedy + wait, failure.suspicion].compactMap { $0 }
+        return seen + [what] + evidence + advice + rule
     }
 }
 

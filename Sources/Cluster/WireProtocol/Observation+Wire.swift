@@ -100,7 +100,7 @@ extension ShardLogFindings: CBORRecord {
 
 extension LeaderView: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(groups, reports, voters, settings, digest, lossCosts)
+        output.record(groups, reports, voters, settings, digest, lossCosts, withheld)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -109,6 +109,7 @@ extension LeaderView: CBORRecord {
             settings: fields.next())
         digest = try fields.next()
         lossCosts = try fields.next()
+        if !fields.isAtEnd { withheld = try fields.nextShortened() }
     }
 }
 

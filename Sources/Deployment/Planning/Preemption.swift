@@ -17,6 +17,13 @@ struct Preemption {
             guard !wanted.contains(where: { search.canStart($0, in: placement) }),
                 let group = wanted.max(by: { claim(of: $0) < claim(of: $1) })
             else { continue }
+            // An obsolete group still serves the role. The rollout decides when it makes way.
+            let isServed = groups(of: role).contains { activity(of: $0) == .obsolete }
+            if isServed, wanted.contains(where: placement.isPlaced),
+                !holdings.handingOver.contains(role)
+            {
+                continue
+            }
             // The role looks for nodes that are not avoided, and then for better ones than it has. Any node is better than none.
             let penalty =
                 wanted.filter(placement.isPlaced).compactMap {

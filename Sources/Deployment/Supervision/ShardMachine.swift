@@ -17,7 +17,7 @@ public enum ShardInput: Hashable, Sendable {
     case started(processID: Int32)
     /// A shim from an earlier run of this agent still runs the shard or still has its data.
     case adopted(processID: Int32?)
-    /// Its shim is gone, and some of its processes do not end.
+    /// SIGKILL does not end some of its processes.
     case lingers(processIDs: [Int32])
     case exited(ExitStatus, at: EndTime? = nil, logTail: [String])
     case stopped(ExitStatus, at: EndTime? = nil)

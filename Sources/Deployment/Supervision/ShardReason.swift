@@ -61,7 +61,7 @@ public enum ShardReason: Codable, Hashable, Sendable {
 /// A permanent fault of a shard that still has processes.
 public enum ShardDamage: Codable, Hashable, Sendable {
     case schedulersLost([SchedulerID], running: Int, expected: Int)
-    /// The shim is gone, and SIGKILL does not end these processes.
+    /// SIGKILL does not end these processes.
     case unkillable(processIDs: [Int32])
 }
 

@@ -32,6 +32,14 @@ public struct Suspicion: Sendable {
         }
     }
 
+    /// Orders the candidates. Failed starts whose logs contradict each other blame no node, but other nodes are worth a try.
+    public func penalty(of node: NodeID) -> Int {
+        let unexplained = failures.count {
+            $0.isStart && $0.faultyNode != nil && $0.nodes.contains(node) && nodes(of: $0).isEmpty
+        }
+        return points[node, default: 0] + unexplained
+    }
+
     /// Sorted by name.
     public var suspects: [NodeID] { points.filter { $0.value >= Self.threshold }.keys.sorted() }
 

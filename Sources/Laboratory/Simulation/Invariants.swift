@@ -270,8 +270,8 @@ struct Invariants {
                 broken("a revision is undone, although \(failed.group) has not failed")
             }
         } else if case .retry = state.revisions.last?.author {
-            if !hasFailedRepeatedly {
-                broken("a fallback ends without an order, although it has not failed")
+            if deployment != state.wantedRevision?.deployment {
+                broken("a fallback ends with a deployment that is not wanted")
             }
         } else if state.isFallback, let wanted = state.wantedRevision?.deployment {
             isApplyOrdered = true
@@ -280,7 +280,9 @@ struct Invariants {
                 !closed.contains($0)
                     && !disturbances.lasted(.zero, of: $0, within: Self.lateAgreement, at: now)
             }
-            if usable >= wanted.profile.leastNodeCount, !hasFailedRepeatedly {
+            if usable >= wanted.profile.leastNodeCount, !hasFailedRepeatedly,
+                state.servingFallback == nil
+            {
                 broken("a fallback begins, although \(usable) nodes are usable")
             }
         } else if revision > 1, !isScaleOrdered, !orderedDeployments.contains(deployment) {

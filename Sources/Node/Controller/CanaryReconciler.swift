@@ -66,11 +66,7 @@ struct CanaryReconciler: Sendable {
         guard !group.isBroken(at: reader.now),
             instance.role.isEngine || instance.isCurrent && master?.isHealthy ?? false
         else { return nil }
-        var engine = CanaryEngine(instance.shard(.master))
-        engine.revision = instance.revision
-        engine.rightAnswers = state.rightAnswers(ofRevision: instance.revision) ?? []
-        engine.isTestable = state.isTestable(instance)
-        engine.awaitsTest = instance.isPending || instance.isEjected
+        var engine = state.canaryEngine(of: instance)
         (engine.chunkTokens, engine.pipelineStages) = passes(of: instance, state)
         engine.blocked = group.blockage
         engine.failsProbe = master?.reason?.failsProbes ?? false

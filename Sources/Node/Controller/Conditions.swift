@@ -79,6 +79,8 @@ struct Conditions: Sendable {
         _ cluster: ClusterKnowledge
     ) -> GroupSummary {
         var (condition, reason) = (judgement.condition, judgement.reason)
+        // During a pause, a failed generation is not stopped.
+        if judgement.end != nil, cluster.state.pause != nil { condition = .down }
         if case .ejected(let finding) = instance.stage, [.ready, .degraded].contains(condition) {
             let newest = if case .failsTests(let new, _) = reason { new } else { finding }
             (condition, reason) = (.degraded, .failsTests(newest, isEjected: true))

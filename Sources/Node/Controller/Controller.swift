@@ -28,6 +28,7 @@ struct Controller: Sendable {
     private var canary = CanaryReconciler()
     private var service = ServiceReconciler()
     private var failures = FailureCount()
+    private var idle = IdleWatch()
     private(set) var publisher: ViewPublisher
     private var generator: SeededGenerator
     private var basis: Basis?
@@ -69,6 +70,8 @@ struct Controller: Sendable {
         canary.reconcile(cluster, steps: &steps)
         var seen = observer.observe(cluster, gates: gates, canary: canary, steps: &steps)
         survey.observe(cluster, into: &seen)
+        idle.update(cluster)
+        seen.isIdle = idle.isIdle
         let decision = reconciler.reconcile(cluster.state, seen, at: cluster.wall)
         (instanceFacts, planWait) = (seen.instances, planWait(decision, seen))
         decisionDue = decision.dueIn.map { cluster.now + $0 }
@@ -81,6 +84,7 @@ struct Controller: Sendable {
             commit(decision.next, record)
         }
         if decision.next == nil { publisher.forecast(cluster, seen) }
+        publisher.withheld = decision.withheld
         publisher.reconcile(cluster, conditions: conditions, steps: &steps)
         basis = Basis(self)
     }

@@ -19,6 +19,9 @@ struct Observer: Sendable {
     /// Since when a better diagnosis is known for the failure of this generation.
     private var diagnosedSince: [InstanceID: Instant] = [:]
 
+    /// Since when each shard of an ended instance has had nothing left to do. A drain puts that time into the future.
+    private var lingersSince: [Leftover: Instant] = [:]
+
     var nextDeadline: Instant? { machines.values.reduce(nil) { earlier($0, $1.nextDeadline) } }
 
     mutating func masterProbed(of id: InstanceID, _ result: ProbeResult, at now: Instant) {
@@ -34,8 +37,9 @@ struct Observer: Sendable {
         steps: inout StepQueue
     ) -> Observations {
         let reader = ReportReading(cluster: cluster)
-        judgeInstances(reader, canary, steps: &steps)
         var seen = reader.nodes
+        judgeInstances(reader, canary, seen.absences, steps: &steps)
+        seen.lingering = timeLingering(cluster)
         seen.rightAnswers = canary.canary.rightAnswers
         for instance in cluster.state.instances where instance.isRunning || instance.isRetired {
             var facts = reader.facts(of: instance, judged: judgements[instance.id])
@@ -52,7 +56,9 @@ struct Observer: Sendable {
             let (record, planned) = (state.record(of: name), state.plan?.group(name))
             var facts = GroupFacts()
             facts.gate = planned.map { gates.gate(of: $0, cluster) } ?? .unneeded
-            facts.leftovers = cluster.leftovers(of: record)
+            facts.leftovers = cluster.leftovers(of: record).filter {
+                state.stuckShard(on: $0.node) == nil
+            }
             if !record.hasCurrent {
                 facts.awaitedReport = reader.awaitedReport(before: record)
                 if facts.leftovers.isEmpty,
@@ -73,8 +79,33 @@ struct Observer: Sendable {
         return seen
     }
 
+    private mutating func timeLingering(_ cluster: ClusterKnowledge) -> [Leftover: Duration] {
+        let (state, before) = (cluster.state, lingersSince)
+        lingersSince = [:]
+        for (node, report) in cluster.reports.all {
+            for shard in report.shards where !shard.state.isOver && shard.formerCluster == nil {
+                let (left, instance) = (
+                    Leftover(shard.shard, on: node), state.instance(shard.shard.id)
+                )
+                guard instance?.isRunning != true,
+                    left.shard.generation <= state.record(of: left.shard.group).lastGeneration
+                else { continue }
+                let isKilled = report.notes.contains {
+                    if case .unkillable(left.shard, _) = $0 { true } else { false }
+                }
+                let since =
+                    cluster.now
+                    + (instance?.isDraining == true && !isKilled
+                        ? cluster.timing.drainTimeout : .zero)
+                lingersSince[left] = min(before[left] ?? since, since)
+            }
+        }
+        return lingersSince.mapValues { cluster.now - $0 }
+    }
+
     private mutating func judgeInstances(
-        _ reader: ReportReading, _ canary: CanaryReconciler, steps: inout StepQueue
+        _ reader: ReportReading, _ canary: CanaryReconciler, _ absences: [NodeID: Absence],
+        steps: inout StepQueue
     ) {
         let known = machines
         (machines, judgements) = ([:], [:])
@@ -85,6 +116,7 @@ struct Observer: Sendable {
             if instance.isPending { machine.policy.collectWindow = reader.timing.stableView / 3 }
             var view = reader.view(of: instance)
             view.health = canary.verdicts[instance.shard(.master)]
+            view.isPartnerSilent = reader.state.isPartnerSilent(of: instance, absences)
             let judgement = machine.decide(view, at: reader.now)
             (machines[instance.id], judgements[instance.id]) = (machine, judgement)
             if judgement.probesMaster {
@@ -129,7 +161,8 @@ struct ReportReading: ClusterReader {
     // MARK: - Instances
 
     func view(of instance: Instance) -> GroupView {
-        var group = GroupView(
+        state.view(
+            of: instance,
             ranks: instance.nodes.enumerated().map { index, node in
                 RankView(
                     node: node, rank: NodeRank(index), absentSince: absentSince(node),
@@ -138,13 +171,6 @@ struct ReportReading: ClusterReader {
                     report: reports[node]?[instance.shard(NodeRank(index))],
                     clockAhead: .microseconds(view.clockAhead(of: node).middle))
             })
-        group.hasServed = instance.hasServed || !instance.role.isEngine
-        if let service = state.service.current, service.level == .notServing,
-            let cause = service.cause
-        {
-            group.isAwaited = !cause.isPlanned
-        }
-        return group
     }
 
     func facts(of instance: Instance, judged judgement: GroupDecision?) -> InstanceFacts {
@@ -154,6 +180,7 @@ struct ReportReading: ClusterReader {
             return facts
         }
         facts.answers = judgement.answers(of: instance)
+        facts.awaitsNetwork = judgement.awaitsNetwork
         facts.healthyFor = judgement.healthySince.map { now - $0 }
         if let node = nodeWithOtherSoftware(instance) {
             facts.failure = (EndCause(.softwareChanged(on: node)), nil)
@@ -182,6 +209,7 @@ struct ReportReading: ClusterReader {
 
     private func isGone(_ instance: Instance) -> Bool {
         instance.nodes.allSatisfy { node in
+            if state.stuckShard(on: node) != nil { return true }
             // An agent that restarts must find the row again.
             if let since = absentSince(node) { return now - since >= timing.stableView }
             guard let report = reports[node],
@@ -226,7 +254,7 @@ struct ReportReading: ClusterReader {
     /// silent node is limited, unless the node held a rank of the last generation.
     func awaitedReport(before record: GroupRecord) -> GroupWait? {
         let holders = state.instance(record.id)?.nodes ?? []
-        for node in view.presentContacts {
+        for node in view.presentContacts where state.stuckShard(on: node) == nil {
             if let report = reports[node] {
                 let ended = view.agreed.endings[record.name] ?? .zero
                 if holders.contains(node), report.applied < ended { return .staleReport(node) }

@@ -67,7 +67,7 @@ struct OrderAdmission: ClusterReader {
 
     /// Refuses a deployment with too many decode ranks or an invalid plan, or in which a group does not fit that is new or fits now.
     func mismatch(of deployment: Deployment) -> Refusal? {
-        guard let plan = state.plan else { return nil }
+        guard let plan = state.plan, !state.keepsFallback(deployment) else { return nil }
         if let refusal = Refusal(decodeRanksOf: deployment.profile, in: state) { return refusal }
         let next = nodes.plan(for: deployment)
         if let error = next.validationError { return .state(.invalid(error)) }

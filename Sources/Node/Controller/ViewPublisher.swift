@@ -19,6 +19,7 @@ struct ViewPublisher: Sendable {
     private var lastView: LeaderView?
     /// The leader's view of the cluster. Every node shows it in its status.
     private(set) var shownView: LeaderView?
+    var withheld: [LedgerEvent] = []
 
     private var lossCosts: (basis: LossBasis, costs: [LossCost])?
 
@@ -29,6 +30,7 @@ struct ViewPublisher: Sendable {
         let taints: [Taint]
         let absent: Set<NodeID>
         let voters: [NodeID]
+        let isPaused: Bool
     }
 
     init(at now: Instant) {
@@ -40,7 +42,7 @@ struct ViewPublisher: Sendable {
         let (state, voters) = (cluster.state, cluster.view.votersHere)
         let basis = LossBasis(
             epoch: state.epoch, instances: state.instances, taints: state.taints,
-            absent: Set(seen.absences.keys), voters: voters)
+            absent: Set(seen.absences.keys), voters: voters, isPaused: state.pause != nil)
         guard basis != lossCosts?.basis else { return }
         let hasSpareVoter = (voters.count - 1) * 2 > cluster.view.participants.voters.count
         // The costs during a load would be outdated at once.
@@ -62,6 +64,7 @@ struct ViewPublisher: Sendable {
             settings: configuration.settings)
         view.digest = cluster.view.agreed.digest
         view.lossCosts = lossCosts?.costs ?? []
+        view.withheld = withheld
         shownView = view
         if view != lastView { nextDeadline = min(nextDeadline, max(now, nextViewAt)) }
         guard nextDeadline <= now else { return }

@@ -53,6 +53,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var undone: UndoneChange?
     /// Nil unless `glm-agent maintain` runs, or has stopped early.
     public var maintenance: Maintenance?
+    public var pause: Pause?
+    public var fallback: Fallback?
     /// How fast requests are answered, and where they wait. Nil while no engine group serves.
     public var traffic: TrafficStatus?
 
@@ -93,6 +95,27 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         }
     }
 
+    /// The leader ends and moves nothing by itself.
+    public struct Pause: Codable, Hashable, Sendable {
+        public var since: WallTime
+        /// Nil if it lasts until `resume`.
+        public var until: WallTime?
+        public var by: String?
+        /// The next step of the leader without the pause.
+        public var wouldDo: [String]
+    }
+
+    /// A fallback runs in place of the wanted revision.
+    public struct Fallback: Codable, Hashable, Sendable {
+        public var wantedRevision: UInt64
+        public var wantedProfile: String
+        /// Nil while the wanted deployment does not fit, or if an operator decides.
+        public var earliestReturn: WallTime?
+        public var latestReturn: WallTime?
+        public var failedReturns: Int
+        public var isManual: Bool
+    }
+
     /// The progress of the orders that replace groups.
     public struct Rollout: Codable, Hashable, Sendable {
         public var profile: String
@@ -127,7 +150,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var state: State
     }
 
-    /// A revision whose first generation has failed before it got requests.
+    /// A revision that has failed before it was good.
     public struct UndoneChange: Codable, Hashable, Sendable {
         public var revision: UInt64
         public var group: String
@@ -210,11 +233,20 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var repairs: RepairSummary?
         public var lastRestart: RestartSummary?
         public var ranks: [Rank]
+        /// Whether this generation has given its first right answer. Nil before it has loaded, and without tests.
+        public var tests: Tests?
+        /// Whether it was failing before the last change, so that the change does not wait for it.
+        public var failedBeforeChange: Bool?
+        /// What the leader does if the wait of the group lasts.
+        public var nextStep: String?
+
+        public enum Tests: String, Codable, Sendable { case pending, passed, failing }
 
         enum CodingKeys: String, CodingKey {
             case name, role, generation, state, why, availability
             case master = "dist_init_master"
             case url, bootstrapPort, restarts, lastFailure, gate, repairs, lastRestart, ranks
+            case tests, failedBeforeChange, nextStep
         }
     }
 
@@ -255,6 +287,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var diagnosis: Diagnosis?
         /// The restart rule that applies, as a sentence. Nil if the failure no longer counts.
         public var restartRule: String?
+        /// Why a request may be the cause, and how to capture it.
+        public var suspicion: String?
     }
 
     public struct Rank: Codable, Hashable, Sendable {

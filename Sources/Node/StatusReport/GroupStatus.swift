@@ -59,13 +59,38 @@ extension StatusReport {
                 var shown = ClusterStatus.Failure(failure)
                 if record.failures > 0, failure.cause.isFailure {
                     shown.restartRule = state.restartRule(of: name).sentence
+                    shown.suspicion = state.suspicion(at: wall).crashes(likeLastOf: record.series)
+                        .map(Self.suspectedRequestText)
                 }
                 return shown
             },
             gate: leaderView[name]?.gate ?? [],
             repairs: restart.map { _ in RepairSummary(ledger.tally(of: name)) },
             lastRestart: restart.map(RestartSummary.init),
-            ranks: shown.map { rankStatus(of: $0, record, condition) } ?? [])
+            ranks: shown.map { rankStatus(of: $0, record, condition) } ?? [],
+            tests: latest.flatMap(tests), failedBeforeChange: record.failedBeforeChange,
+            nextStep: nextStep(of: record))
+    }
+
+    private func tests(of instance: Instance) -> ClusterStatus.Group.Tests? {
+        guard instance.hasServed, instance.role.isEngine, timing.canaryInterval != nil else {
+            return nil
+        }
+        if instance.hasPassed { return .passed }
+        for case .canary(.neverPassed(let finding)) in view.leader.map({ notes(of: $0.node) }) ?? []
+        {
+            if finding.route.contains(instance.name) { return .failing }
+        }
+        return .pending
+    }
+
+    private func nextStep(of record: GroupRecord) -> String? {
+        guard state.pause == nil else { return nil }
+        switch summary(of: record)?.reason {
+        case .waits(let wait, _), .heldBack(let wait):
+            return wait.deadline(timing, load: state.expectedLoad(of: record.name)).text
+        default: return nil
+        }
     }
 
     func routerStatus(_ name: GroupName) -> ClusterStatus.Router {

@@ -26,7 +26,8 @@ extension StatusNote {
         // `why` has its own problem for a refused node. It is no error if an operator has revoked the node.
         case .connection(.distrust): .warning
         case .mixedMemFabric, .blockedRouter, .connection: .error
-        case .undone, .fallback, .transferMismatch, .differingFiles, .unasked, .onProbation,
+        case .undone, .fallback, .paused, .transferMismatch, .differingFiles, .unasked,
+            .onProbation,
             .cannotHoldAddress, .clock:
             .warning
         case .gate(_, .risk, _): .warning

@@ -38,7 +38,8 @@ extension StatusReport {
         let changing = state.instances.filter {
             $0.isRetired
                 || $0.isRunning
-                    && ($0.revision != state.revision || $0.isPending
+                    && ($0.revision != state.revision
+                        || $0.isPending && !state.record(of: $0.name).failedBeforeChange
                         || state.change(of: $0) != nil)
         }.map(\.name)
         let pending = (plan.names + changing).uniqued.filter(changing.contains)
@@ -72,9 +73,9 @@ extension StatusReport {
             && new.role != .mixed
     }
 
-    /// Nil unless the revision in force has undone a change.
+    /// Nil unless the wanted revision has undone a change.
     var undone: ClusterStatus.UndoneChange? {
-        guard case .undo(let revision, let id, let reason) = state.revisions.last?.author else {
+        guard case .undo(let revision, let id, let reason) = state.wantedRevision?.author else {
             return nil
         }
         let failure = state.record(of: id.group).lastFailure
@@ -96,6 +97,26 @@ extension StatusReport {
             return .service(of: group)
         }
         return .failure(group, reason)
+    }
+
+    // MARK: - A pause and a fallback
+
+    var pause: ClusterStatus.Pause? {
+        state.pause.map {
+            ClusterStatus.Pause(
+                since: $0.since, until: $0.until, by: $0.askedBy?.name,
+                wouldDo: leaderView.withheld.map(Self.withheldText))
+        }
+    }
+
+    var fallbackStatus: ClusterStatus.Fallback? {
+        guard state.isFallback, let wanted = state.wantedRevision else { return nil }
+        let times = state.pause == nil ? state.returnTimes : nil
+        return ClusterStatus.Fallback(
+            wantedRevision: wanted.number, wantedProfile: wanted.deployment.profile.name,
+            earliestReturn: times?.earliest, latestReturn: times?.latest,
+            failedReturns: state.fallback.failedReturns,
+            isManual: !wanted.deployment.policy.returnsFromFallback)
     }
 
     // MARK: - Drained nodes

@@ -61,15 +61,24 @@ extension StatusReport {
                     ($0.rawValue, record.downtime(by: $0, at: wall).inSeconds)
                 }))
         if service?.cause != nil {
-            // A fallback lacks no group, and only an operator ends it.
+            // A fallback lacks no group.
             let forecasts = judge.missing.compactMap { $0.map(forecast).min() }
-            switch forecasts.max() ?? .waits(.operator) {
+            switch forecasts.max() ?? returnForecast {
             case .at(let time): status.expectedAt = time
             case .waits(let wait): status.waitsFor = wait
             }
         }
         status.describe(at: wall)
         return status
+    }
+
+    /// A return needs up to two loads: one on free nodes, and one on those of the fallback.
+    private var returnForecast: Forecast {
+        guard let fallback = fallbackStatus else { return .waits(.change) }
+        if fallback.isManual || state.pause != nil { return .waits(.operator) }
+        guard let latest = fallback.latestReturn else { return .waits(.nodes) }
+        let load = state.groups.compactMap(\.lastLoad).max() ?? .zero
+        return .at(latest + load * 2)
     }
 
     /// When a group that does not serve will serve.
@@ -91,14 +100,15 @@ extension StatusReport {
             return .waits(state.borrower(from: record.name) == nil ? .nodes : .change)
         }
         if let current = state.current(of: record.name) {
+            if state.pause != nil, current.hasServed { return .waits(.operator) }
             // The generation ends at `until` if its node or its progress does not return.
             if case .noSpare = summary?.then { return .waits(.decision) }
-            // The limit of a silent host moves with each probe. Such a generation mostly ends after `stable_view`.
+            // The limit of a silent host moves with each probe. Such a generation mostly ends when its patience is over.
             let silent = current.nodes.filter { !view.hostAnswers($0) }.compactMap(
                 absentSince
             ).min()
             if current.hasServed, let since = silent.flatMap(view.wall(at:)) {
-                return .at(max(wall, since + timing.stableView))
+                return .at(max(wall, since + state.patience(of: record.name)))
             }
             let launch = summary?.until ?? (current.hasServed ? nil : current.launchedAt)
             return launch.map(Forecast.at) ?? .waits(.decision)
@@ -111,6 +121,8 @@ extension StatusReport {
         switch summary?.reason {
         case .waits(.absentRank(_, .successor(_, let time)), _): return .at(time ?? wall)
         case .waits(.absentRank, _): return .waits(.nodes)
+        case _ where planned.nodes.contains(where: { state.stuckShard(on: $0) != nil }):
+            return .waits(.nodes)
         case .waits(.gateFinding, _), .waits(.lostLaunch, _), .waits(.store, _):
             return .waits(.decision)
         case .waits(.decodeTimeout(let silence), _):

@@ -17,7 +17,8 @@ enum StatusNote: Hashable {
     case rollout(RolloutProgress)
     case undone(ClusterStatus.UndoneChange)
     /// A fallback runs in place of the wanted revision.
-    case fallback(profile: String, wanted: Revision)
+    case fallback(profile: String, ClusterStatus.Fallback)
+    case paused(ClusterStatus.Pause)
 
     case transferMismatch(TransferMismatch)
     /// Only the first groups have a MemFabric that shares a store.
@@ -46,7 +47,8 @@ extension StatusReport {
         let single: [StatusNote?] = [
             state.deployment == nil
                 ? .unagreed(profile: configuration.deployment.profile.name, on: local) : nil,
-            fallback, undone.map { .undone($0) }, rollout.map { .rollout($0) }, differingFiles,
+            pause.map { .paused($0) }, fallback, undone.map { .undone($0) },
+            rollout.map { .rollout($0) }, differingFiles,
             unasked.isEmpty ? nil : .unasked(unasked),
             consensus.onProbation.isEmpty ? nil : .onProbation(consensus.onProbation),
         ]
@@ -57,9 +59,9 @@ extension StatusReport {
     }
 
     private var fallback: StatusNote? {
-        guard state.isFallback, let wanted = state.wantedRevision, let running = state.deployment
+        guard let status = fallbackStatus, let running = state.deployment
         else { return nil }
-        return .fallback(profile: running.profile.name, wanted: wanted)
+        return .fallback(profile: running.profile.name, status)
     }
 
     /// The gate sees one group at a time. The launches show the versions of all groups.

@@ -33,7 +33,8 @@ struct StatusReport: NodePart {
 
     /// The status of the cluster as this node knows it now.
     var status: ClusterStatus {
-        let groups = state.plan?.wanted ?? []
+        let planned = (state.plan?.wanted ?? []).map { (name: $0.name, role: $0.role) }
+        let groups = planned + state.servingLayout.filter { state.plan?.contains($0.name) != true }
         let engines = groups.filter { $0.role != .router }.map { status(of: $0.name, $0.role) }
         let routers = groups.filter { $0.role == .router }.map { routerStatus($0.name) }
         let reasons = reasons(engines, routers: routers.map(\.group))
@@ -55,7 +56,8 @@ struct StatusReport: NodePart {
             ready: reasons.isEmpty, serving: serving(judge), service: serviceStatus(judge),
             lossCosts: leaderView.lossCosts, reasons: reasons.map(\.text),
             notes: rankedNotes, rollout: rollout.map { ClusterStatus.Rollout($0) },
-            undone: undone, maintenance: state.maintenance.map { .init($0) }, traffic: traffic)
+            undone: undone, maintenance: state.maintenance.map { .init($0) }, pause: pause,
+            fallback: fallbackStatus, traffic: traffic)
     }
 
     /// Why each rank of the plan is on its node. Nil before the first plan.

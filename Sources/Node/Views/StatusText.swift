@@ -76,9 +76,10 @@ extension StatusNote {
                 + "the deployment"
         case .rollout(let rollout): rollout.text
         case .undone(let change): "\(change.text); more: glm-agent why \(change.group)"
-        case .fallback(let profile, let wanted):
-            "the fallback \(profile) runs, because \(wanted.deployment.profile.name) did not fit or kept failing on the usable nodes. "
-                + "`glm-agent events` shows why. When enough nodes work and have no cordon, apply your file again, or run `glm-agent apply --revision \(wanted.number)`; this interrupts the service"
+        case .fallback(let profile, let fallback):
+            "the fallback \(profile) runs, because \(fallback.wantedProfile) did not fit or kept failing on the usable nodes. "
+                + fallback.returnText
+        case .paused(let pause): pause.text
         case .transferMismatch(let mismatch): "\(mismatch.evidence): \(mismatch.remedy)"
         case .mixedMemFabric(let sharing, let others):
             "the MemFabric of \(sharing.map(\.name).joined(separator: ", ")) shares a transfer store, and that of "
@@ -111,6 +112,30 @@ extension StatusNote {
                 + "logs of the two cannot be compared by time; set up NTP on both"
         case .connection(let problem): problem.text
         }
+    }
+}
+
+extension ClusterStatus.Fallback {
+    fileprivate var returnText: String {
+        let order =
+            "apply your file again, or run `glm-agent apply --revision \(wantedRevision)`; this interrupts the service"
+        if isManual { return "`fallback_return` is manual. When enough nodes work, \(order)" }
+        guard let earliestReturn, let latestReturn else {
+            return
+                "It returns by itself when enough nodes work and have no cordon, and nothing is stopped or paused"
+        }
+        return
+            "Its return begins in the first minute without requests after \(earliestReturn.secondText), "
+            + "and at \(latestReturn.secondText) at the latest. To return now, \(order)"
+    }
+}
+
+extension ClusterStatus.Pause {
+    public var text: String {
+        let end = until?.secondText ?? "`glm-agent resume`"
+        let steps =
+            wouldDo.isEmpty ? "" : ". The leader would now \(wouldDo.joined(separator: "; "))"
+        return "\(by ?? "an operator") has paused all repairs until \(end)\(steps)"
     }
 }
 
@@ -171,6 +196,19 @@ extension ClusterStatus.Rollout {
 }
 
 extension StatusReport {
+    static func withheldText(_ event: LedgerEvent) -> String {
+        guard [.ended, .retired, .withdrawn].contains(event.kind), let group = event.group else {
+            return "decide: \(event.text)"
+        }
+        return "end \(group): \(event.text)"
+    }
+
+    static func suspectedRequestText(crashes: Int) -> String {
+        "\(crashes) engines have crashed in the same way while they served, so a request may be the cause. "
+            + "To capture it, add `--crash-dump-folder DIRECTORY` to the arguments of this role. "
+            + "SGLang then saves the requests of the last five minutes at a crash. They contain the prompts of users."
+    }
+
     func missingReportText(of node: NodeID) -> String {
         absentSince(node) == nil
             ? "no report from the agent of \(node) yet" : "the agent of \(node) is out of reach"

@@ -31,7 +31,7 @@ public struct SchedulerInput: Sendable {
     /// The nodes of the cluster. `assumed` overrides what is known about some of them.
     func candidates(assuming assumed: [NodeID: Candidate.Eligibility] = [:]) -> [Candidate] {
         let (reserved, orphaned) = (reservedNodes, orphanedNodes)
-        let points = state.suspicion(at: now).points
+        let suspicion = state.suspicion(at: now)
         let leaving = state.formerLayout.filter(\.role.isEngine).flatMap(\.nodes)
         return members.map { member in
             var known = eligibility(of: member.node)
@@ -48,7 +48,7 @@ public struct SchedulerInput: Sendable {
             }
             let taints = state.taints(of: member.node, at: now)
             candidate.isSecondChoice = taints.contains(where: \.isRisk)
-            candidate.penalty = points[member.node, default: 0]
+            candidate.penalty = suspicion.penalty(of: member.node)
             if taints.contains(where: \.isSuspicion) { candidate.penalty += Suspicion.threshold }
             if taints.contains(where: \.isProof) { candidate.penalty = Candidate.unfitPenalty }
             return candidate

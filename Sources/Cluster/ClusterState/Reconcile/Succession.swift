@@ -338,6 +338,15 @@ struct Succession: Rules {
     private func lenders(for step: [Retirement]) -> [GroupName]? {
         let plan = plan(after: step)
         guard step.allSatisfy({ plan.group($0.id.group) != nil }) else { return nil }
+        // A failure on a node that is known to be bad would roll a good change back.
+        let tried = step.filter { $0.replacement.reason == .deploymentChanged }.flatMap {
+            plan.nodes(of: $0.id.group)
+        }
+        guard
+            !tried.contains(where: {
+                state.taints(of: $0, at: stamp.time).contains(where: \.isAvoided)
+            })
+        else { return nil }
         let lenders = state.current.filter { $0.role.isEngine && plan.unplaced($0.name) != nil }
         let left = state.workers.filter { worker in !lenders.contains { $0.id == worker.id } }
         return lenders.isEmpty || left.canServe ? lenders.map(\.name) : nil

@@ -100,12 +100,17 @@ extension Invocation {
         if accepted == nil, case .success(let answer) = difference {
             prose?.show(DifferenceView(answer: answer).settings.text)
         }
-        let code = try order("/v1/apply", body) { RolloutGoal(undoneBefore: $1.undone?.revision) }
+        let code = try order("/v1/apply", body) {
+            RolloutGoal(undoneBefore: $1.undone?.revision, fallbackBefore: $1.fallback)
+        }
         // The order usually fails for the same reason, and tells it.
         if case .failure(let error) = difference {
             console.warn(["the changed settings could not be shown: \(error)"])
         }
-        if code == .failure, let before, deployment != before {
+        // A fallback must not become the wanted deployment. The leader takes such a change back by itself.
+        if code == .failure, (try? control.status())?.service.cause != .fallback, let before,
+            deployment != before
+        {
             try takeBack(deployment, to: before)
         }
         return code
@@ -197,7 +202,7 @@ extension CommandSpec {
             --undo returns to the deployment before the last change, unless the cluster has already done so.
 
             The changed groups are replaced as by `glm-agent restart`, one after the other. A group whose environment
-            and command stay the same continues to run. If the first new group fails or cannot start, the change is undone,
+            and command stay the same continues to run. If the change fails before its first right answer, it is undone,
             and the command ends with the cause and exit code 1. Ctrl-C ends the waiting, not the change.
             """,
         options: OptionSpec.replacing + [.ssh, .exitCode, .revision, .undo],

@@ -44,7 +44,8 @@ struct WhyView {
 
     private var state: [String] {
         let launch = nextLaunch.map { ["It is launched again \($0)."] } ?? []
-        return answer.stateSentences + launch + answer.rankSentences
+        let next = answer.nextStep.map { [$0] } ?? []
+        return answer.stateSentences + next + launch + answer.rankSentences
     }
 
     /// The last restart, unless a failure of the group caused it.

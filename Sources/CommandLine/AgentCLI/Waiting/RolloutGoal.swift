@@ -13,12 +13,17 @@ struct RolloutGoal: Goal {
     var undoneBefore: UInt64?
     /// Before the first start, the operator may still copy the weights, or end the engines of the scripts.
     var isFirstStart = false
+    /// The fallback that ran before this order.
+    var fallbackBefore: ClusterStatus.Fallback?
 
     func progress(at status: ClusterStatus) -> GoalState {
         if let undone = status.undone, undone.revision != undoneBefore {
             return GoalState(pending: [Pending(undone)])
         }
-        if status.service.cause == .fallback {
+        if let fallback = status.fallback {
+            if fallback.isManual, fallbackBefore?.isManual == false {
+                return GoalState(done: "done: the fallback runs until you apply the file again")
+            }
             let why =
                 "the deployment does not fit or keeps failing on the usable nodes, so its fallback runs: see `glm-agent status`"
             return GoalState(pending: [
@@ -26,7 +31,15 @@ struct RolloutGoal: Goal {
             ])
         }
         var progress = ServingGoal(skipsStopped: true).progress(at: status)
+        let failing = status.groups.filter {
+            $0.failedBeforeChange == true && $0.state != .ready && status.serving == true
+        }.map(\.name)
+        progress.pending.removeAll { failing.contains($0.subject) }
         progress.addRollout(of: status)
+        if progress.pending.isEmpty, status.serving == true {
+            progress.pending = status.groups.filter { !failing.contains($0.name) }.compactMap(
+                firstAnswer)
+        }
         let awaited = status.allGroups.filter { group in
             isFirstStart
                 && group.gate.contains {
@@ -46,7 +59,22 @@ struct RolloutGoal: Goal {
                 : "done, except for what an operator has stopped: \(stopped.joined(separator: ", ")). "
                     + "To start it: glm-agent start"
         }
+        if !failing.isEmpty {
+            progress.done =
+                "done, except for what was failing before: \(failing.joined(separator: ", ")). See: glm-agent why"
+        }
         return progress
+    }
+
+    /// Nil unless the group has yet to give a right answer.
+    private func firstAnswer(of group: ClusterStatus.Group) -> Pending? {
+        guard let tests = group.tests, tests != .passed else { return nil }
+        let why =
+            "\(group.name) runs, but gives no right answer to the test requests. `glm-agent status` shows what they get.\n"
+            + "  If they do not suit this engine, set `timing.canary_interval: off`."
+        return Pending(
+            subject: group.name, state: "waits for its first right answer",
+            obstacle: tests == .failing ? .passing(why) : nil)
     }
 
     func report(of status: ClusterStatus) -> (any Encodable)? {

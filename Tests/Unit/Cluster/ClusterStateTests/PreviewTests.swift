@@ -167,7 +167,7 @@ import Testing
         ("4P1D", 6, "change decode", Strategy(mayBorrow: false), "1.3.0", 1),
         ("4P1D", 6, "change prefill", .atOnce, "1.3.0", 4),
         ("4P1D", 7, "restart prefill-0", Strategy(), "1.0.8", 5),
-        ("1P1D", 6, "profile mixed", Strategy(), "1.3.0", 1),
+        ("1P1D", 4, "profile mixed", Strategy(), "1.3.0", 1),
     ])
     func `an order that must interrupt does so for one load, and only if that is accepted`(
         layout: String, nodes: Int, order: String, strategy: Strategy, memfabric: String, loads: Int

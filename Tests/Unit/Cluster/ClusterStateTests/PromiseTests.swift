@@ -52,6 +52,30 @@ extension World {
         world.expectWhole()
     }
 
+    @Test(arguments: [(false, true, false), (true, true, true), (false, false, true)])
+    func `a fallback ends early only without requests, and never if the operator decides`(
+        hasRequests: Bool, returns: Bool, stays: Bool
+    ) throws {
+        var world = try small.world()
+        var wanted = try #require(world.client.wanted)
+        wanted.policy.returnsFromFallback = returns
+        world.hasRequests = hasRequests
+        world.give(.apply(wanted))
+        world.inject(.lose(decodeNode, for: .seconds(600)))
+        world.run(for: .seconds(2400))
+        world.expect(world.client.isServed && world.state.isFallback == stays)
+    }
+
+    @Test func `a pause ends nothing until its time is over`() throws {
+        var world = try small.world()
+        let running = world.state.running.map(\.id)
+        world.give(.pause(for: .seconds(600)))
+        world.inject(.lose(decodeNode, for: .seconds(400)))
+        world.run(for: .seconds(590))
+        world.expect(world.state.running.map(\.id) == running)
+        world.expectWhole()
+    }
+
     @Test func `three crashes begin no fallback`() throws {
         var world = try small.world()
         for _ in 1...3 {

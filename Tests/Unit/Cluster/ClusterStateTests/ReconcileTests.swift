@@ -14,7 +14,7 @@ private let isThorough = getenv("GLM_TEST_NIGHTLY") != nil
 let chosenCase = getenv("GLM_TEST_CASE").map { String(cString: $0) }
 private let careful = Strategy(mayInterrupt: false)
 
-/// All cases take too long for each run. So a run takes a share, which changes with the commit. `Tests/run reconcile` runs all.
+/// All cases take too long for each run. So a run takes a share, which GLM_TEST_COMMIT selects. `Tests/run thorough` runs all.
 private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
     if let chosenCase { return name.contains(chosenCase) }
     let commit = getenv("GLM_TEST_COMMIT").map { String(cString: $0) } ?? ""
@@ -71,7 +71,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
                         "\(layout): \(change) \(strategy.mayInterrupt) step \(index) fault \(number)."
                     // The faults of one step hit different nodes.
                     let node = step.nodes[Int(name.utf8.fnv1a >> 32) % step.nodes.count].node
-                    guard isChosen(name, oneIn: 53)
+                    guard isChosen(name, oneIn: 211)
                     else { continue }
                     var faulty = step
                     faulty.inject(Fault.all(on: node)[number])
@@ -126,7 +126,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
     @Test(arguments: 1...140 as ClosedRange<UInt64>)
     func `a month with faults that stay with a node needs no operator`(seed: UInt64) throws {
         let name = "month \(seed)."
-        guard isChosen(name, oneIn: 14) else { return }
+        guard isChosen(name, oneIn: 47) else { return }
         var chance = SeededGenerator(seed: seed)
         let layout = Layout.all[Int(seed) % Layout.all.count]
         var world = try layout.world(load: chance.duration(in: .seconds(360)...(.seconds(2400))))

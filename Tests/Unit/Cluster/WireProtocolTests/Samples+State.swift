@@ -152,6 +152,8 @@ extension Sample {
         Sample("drain by force", order: .cordon(node, .force)),
         Sample("uncordon", order: .uncordon(node)),
         Sample("maintain", order: .maintain(.save(maintenance))),
+        Sample("pause", order: .pause(for: .seconds(600))),
+        Sample("resume", order: .resume),
         Sample("record", order: .record(.drill("kill-shard", target: "decode-0/1"))),
     ]
 
@@ -191,6 +193,14 @@ extension Sample {
         ),
         ("an outage", changed { $0.service = outage }),
         ("a maintenance", changed { $0.maintenance = maintenance }),
+        (
+            "a pause",
+            changed {
+                $0.pause = Pause(
+                    since: WallTime(millisecondsSinceEpoch: 1), until: nil, askedBy: nil)
+            }
+        ),
+        ("a failed return", changed { $0.fallback.failedReturns = 1 }),
     ]
 
     static let transaction: [Sample] =

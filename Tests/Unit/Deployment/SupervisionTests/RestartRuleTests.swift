@@ -6,9 +6,7 @@ import Supervision
 import Testing
 
 @Suite struct RestartRuleTests {
-    private static let (first, second, spare) = (
-        NodeID("node-1"), NodeID("node-2"), NodeID("node-3")
-    )
+    private static let (first, second) = (NodeID("node-1"), NodeID("node-2"))
     private static let (mayHeal, ofNode, ofCommand) = (
         kind(.mayHeal), kind(.needsOtherNode), kind(.needsChange)
     )
@@ -81,53 +79,39 @@ import Testing
                 == .retry(failedStarts: 2, budget: 5))
     }
 
-    private static let leavesSecond = RestartRule.otherNode(than: second, isRepeated: true)
-
-    /// The failures, the nodes that the group should leave, and the rule if the spare has taken rank 1.
     @Test(
         arguments: [
-            // Crashes count against the node that was first twice within hours, whatever the logs say.
-            ([crash(failure(ofNode))], [], .served),
-            ([crash(failure(mayHeal)), crash(failure("exception"))], [second], leavesSecond),
-            ([crash(failure(ofNode)), crash(failure(ofNode, rank: 0))], [], .served),
-            ([crash(failure(ofNode)), crash(failure(ofNode), hour: 7)], [], .served),
+            // One crash may be chance, and old ones are forgotten.
+            ([crash(failure(ofNode))], []),
+            ([crash(failure(mayHeal)), crash(failure("process-killed"))], [second]),
+            ([crash(failure(ofNode), hour: -7), crash(failure(ofNode))], []),
             // The log of a failed start may show the node at once.
-            ([start(failure(ofNode))], [second], .otherNode(than: second, isRepeated: false)),
-            ([start(failure(ofCommand))], [], .again(failedStarts: 1)),
-            ([start(failure(mayHeal)), start(failure(mayHeal))], [second], leavesSecond),
-            // Without evidence, each node gets its turn.
+            ([start(failure(ofNode))], [second]),
+            ([start(failure(mayHeal)), start(failure(mayHeal))], [second]),
+            // The same error on several nodes, a tie, and a cause in software blame no node.
             (
-                [start(failure(mayHeal)), start(failure(mayHeal, rank: 0))], [first],
-                .again(failedStarts: 2)
+                [crash(failure(ofNode)), crash(failure(ofNode)), crash(failure(ofNode, rank: 0))],
+                []
             ),
-            (
-                [
-                    start(failure(mayHeal)), start(failure(mayHeal, rank: 0)),
-                    start(failure(mayHeal), on: [spare, second]),
-                ],
-                [second], leavesSecond
-            ),
-            // If the group could not leave a suspect, the earlier ones get another chance.
-            (
-                [start(failure(ofNode))]
-                    + Array(
-                        repeating: start(failure(ofNode, rank: 0), on: [first, spare]), count: 2),
-                [first], .again(failedStarts: 3)
-            ),
-        ] as [([FailureSeries.Failure], [NodeID], RestartRule)])
+            ([start(failure(mayHeal)), start(failure(mayHeal, rank: 0))], []),
+            (Array(repeating: crash(failure("process-killed", others: [0])), count: 3), []),
+            (Array(repeating: crash(failure("exception")), count: 3), []),
+            (Array(repeating: start(failure(ofCommand)), count: 3), []),
+        ] as [([FailureSeries.Failure], [NodeID])])
     func `a revision that has served leaves its suspects, and is never given up`(
-        failures: [FailureSeries.Failure], suspects: [NodeID], rule: RestartRule
+        failures: [FailureSeries.Failure], suspects: [NodeID]
     ) {
         let series = failures.reduce(into: FailureSeries()) { $0.add($1, isEngine: true) }
-        #expect(series.suspects(mayGiveUp: false) == suspects)
-        #expect(series.rule(on: [Self.first, Self.spare], budget: 1, mayGiveUp: false) == rule)
+        #expect(series.suspicion.suspects == suspects)
         #expect(!series.rule(on: [Self.first, Self.second], budget: 1, mayGiveUp: false).givesUp)
     }
 
-    @Test func `a new launch that has had requests leaves its suspects too`() {
+    @Test func `the same exception twice under traffic points to a request`() {
         var series = FailureSeries()
-        for _ in 1...2 { series.add(Self.crash(Self.failure(Self.mayHeal)), isEngine: true) }
-        #expect(series.suspects(mayGiveUp: true) == [Self.second])
+        for expected in [nil, 2] {
+            series.add(Self.crash(Self.failure("exception")), isEngine: true)
+            #expect(series.suspicion.crashes(likeLastOf: series) == expected)
+        }
     }
 
     @Test func `only the budget limits the starts of a router`() {
@@ -143,5 +127,15 @@ import Testing
         var starts = series(ofStarts: [old])
         starts.replace(old, by: new)
         #expect(starts.rule(on: [Self.first], budget: 5, mayGiveUp: true) == .cannotHeal)
+    }
+}
+
+extension FailureSeries {
+    fileprivate var suspicion: Suspicion {
+        Suspicion([self], at: WallTime(millisecondsSinceEpoch: 0))
+    }
+
+    fileprivate func rule(on nodes: [NodeID], budget: Int, mayGiveUp: Bool) -> RestartRule {
+        rule(on: nodes, suspects: suspicion.suspects, budget: budget, mayGiveUp: mayGiveUp)
     }
 }
