@@ -143,7 +143,7 @@ import Testing
 
     @Test func `a new leader does not use old observations of an earlier leader`() throws {
         var roles: Set<RaftRole> = []
-        for seed in 1...8 as ClosedRange<UInt64> {
+        for seed in 1...60 as ClosedRange<UInt64> where seed <= 8 || roles.count < 2 {
             var cluster = try Cluster(.onePrefill, nodes: 4, seed: seed)
             cluster.settle()
             cluster.pass(.seconds(3))

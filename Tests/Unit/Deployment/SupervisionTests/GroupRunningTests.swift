@@ -129,8 +129,13 @@ import Testing
         var group = GroupDriver.serving()
         group.lose(1)
         _ = group.decide()
-        group.set(0, .unresponsive, reason: .silence)
-        #expect(group.decide(after: GroupDriver.policy.unresponsiveAfter).end?.kind == .nodeLost)
+        group.view.load = .seconds(360)
+group.set(0, .unresponsive, reason: .silence)
+#expect(group.decide().end == nil)
+group.engineAnswers(.failing("timeout"))
+#expect(group.decide(after: .seconds(89)).end == nil)
+group.engineAnswers(.failing("timeout"))
+#expect(group.decide(after: .seconds(1)).end?.kind == .nodeLost)
     }
 
     /// Rank 0 has ended or hangs. The agent of rank 1 has been absent for the given time, and its
