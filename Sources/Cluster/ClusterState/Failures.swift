@@ -55,9 +55,12 @@ extension ReplicatedState {
         removeSuspicions(at: time) {
             before.suspects.contains($0.node) && !after.suspects.contains($0.node)
         }
-        for node in after.suspects
-        where after.points[node, default: 0] > before.points[node, default: 0] {
-            suspect(node, of: group, at: time)
+        // In a full series, a new failure only replaces the points of the oldest one.
+        let isFull = record(of: group).series.failures.count == FailureSeries.limit
+        let repeated = isFull ? latest(of: group)?.nodes ?? [] : []
+        for node in after.suspects {
+            let hasGained = after.points[node, default: 0] > before.points[node, default: 0]
+            if hasGained || repeated.contains(node) { suspect(node, of: group, at: time) }
         }
     }
 

@@ -4,6 +4,7 @@
 public import Doctor
 public import Base
 public import Planning
+import Profiles
 public import Supervision
 
 /// How far an operator closes a node. Each kind includes the ones before it.
@@ -106,7 +107,7 @@ public struct Taint: Codable, Hashable, Sendable {
 
     /// Whether it is known that no engine can start on the node.
     var isProof: Bool {
-        if case .gate(_, _, .error) = cause { return true }
+        if case .gate(let group, _, .error) = cause { return group.role?.isEngine ?? false }
         return [.unfit, .fault].contains(impairment?.level)
     }
 

@@ -37,7 +37,14 @@ public struct Suspicion: Sendable {
         let unexplained = failures.count {
             $0.isStart && $0.faultyNode != nil && $0.nodes.contains(node) && nodes(of: $0).isEmpty
         }
-        return points[node, default: 0] + unexplained
+        let explained = failures.count { likeliestNode(of: $0) == node }
+        return points[node, default: 0] + unexplained + explained * Self.threshold
+    }
+
+    /// The suspect that explains most other failures too. Without it, nodes that always fail together would never be parted.
+    private func likeliestNode(of failure: Failure) -> NodeID? {
+        nodes(of: failure).filter { points[$0, default: 0] >= Self.threshold }
+            .max { points[$0, default: 0] < points[$1, default: 0] }
     }
 
     /// Sorted by name.

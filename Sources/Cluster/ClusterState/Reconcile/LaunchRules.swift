@@ -44,7 +44,9 @@ struct LaunchRules: Rules {
             let (name, facts) = (record.name, seen[record.name])
             var wait = obstacle(to: record) ?? pause(of: record)
             if wait == nil, let group = state.plan?.group(name) {
-                wait = lastObstacle(to: group, after: record.lastEnd) ?? Wait(.starting)
+                wait =
+                    turn(of: group, in: next) ?? lastObstacle(to: group, after: record.lastEnd)
+                    ?? Wait(.starting)
                 wait?.isLaunchNear = true
             }
             situation.decision.waits[name] = wait
@@ -110,6 +112,20 @@ struct LaunchRules: Rules {
         return wait
     }
 
+    /// The groups of a role try suspects one at a time. After a failure they are then all idle, so the scheduler can give
+    /// their best nodes to one group, and ends no load for that.
+    private func turn(of group: Assignment, in next: ReplicatedState) -> Wait? {
+        func triesSuspect(_ nodes: [NodeID]) -> Bool {
+            state.taints.contains { $0.endsWithService(at: stamp.time) && nodes.contains($0.node) }
+        }
+        guard group.nodes.count > 1, triesSuspect(group.nodes) else { return nil }
+        let peers = next.current.filter { $0.role == group.role }
+        guard let first = peers.first, peers.allSatisfy({ triesSuspect($0.nodes) }) else {
+            return nil
+        }
+        return Wait(.waiting, .waits(.service(of: first.name)))
+    }
+
     /// What must happen just before a launch, in this order: the nodes are free, the groups that it uses run, and the
     /// launch gate finds nothing.
     private func lastObstacle(to group: Assignment, after lastEnd: EndReason?) -> Wait? {
@@ -141,7 +157,17 @@ struct LaunchRules: Rules {
             state.stuckShard(on: node).map { Leftover($0, on: node) }
         }
         .filter { $0.shard.group.role?.isEngine == group.role.isEngine }
-        return shards.isEmpty && stuck.isEmpty ? nil : .leftovers(shards + stuck)
+        let all = shards + stuck + formerEngines(on: group)
+        return all.isEmpty ? nil : .leftovers(all)
+    }
+
+    /// The ended shards of groups that have left the node of rank 0. The new ranks could connect to their dist-init port.
+    private func formerEngines(on group: Assignment) -> [Leftover] {
+        guard group.nodes.count > 1 else { return [] }
+        let master = group.nodes[0]
+        return state.groups.map(\.name)
+            .filter { $0.role?.isEngine == true && state.plan?.group($0)?.rank(of: master) == nil }
+            .flatMap { seen[$0].leftovers }.filter { $0.node == master }
     }
 
     /// A new store also waits until no process of a group that used the old one is left.

@@ -121,6 +121,8 @@ import Testing
                 ["n1": .crashes(after: .seconds(330)), "n2": .failsLoads(isBlamed: false)]
             ),
             ("2P1D", 6, ["n2": .nonsense, "n4": .crashes(after: .seconds(40))]),
+            ("2P1D", 6, ["n1": .cutOff, "n4": .hungDriver]),
+            ("2P1D", 6, ["n2": .nonsense, "n4": .otherDriver]),
         ] as [(String, Int, [String: World.Defect])])
     func `the sound nodes are found beside two defective ones`(
         shape: String, nodes: Int, defects: [String: World.Defect]
@@ -132,8 +134,14 @@ import Testing
             world.run(for: .seconds(900))
         }
         world.run(for: .seconds(86_400))
-withKnownIssue("two groups that each keep a bad node are seldom idle at the same time") {
-expectService(world)
-} when: { shape == "2P1D" }
+        expectService(world)
+    }
+
+    @Test func `a node that fails each load stays a suspect`() throws {
+        var world = try Layout(shape: "4P1D", nodes: 6).world()
+        world.inject(.defect(NodeID("n2"), .failsLoads(isBlamed: true)))
+        world.run(for: FailureSeries.memory * 2)
+        #expect(
+            !world.state.taints(of: NodeID("n2"), at: world.stamp.time).isEmpty, "\(world.story)")
     }
 }
