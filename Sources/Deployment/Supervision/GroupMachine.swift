@@ -26,7 +26,8 @@ public struct GroupMachine: Hashable, Sendable {
     var silentNodes: Set<NodeID> = []
     /// When the last silent host of this group or of a partner returned. It is the present while one is silent.
     private var silentUntil: Instant?
-    private var wasSilent = false
+    /// Nil before the first decision.
+    private var wasSilent: Bool?
     /// Since when an obstacle on its node keeps a rank from starting.
     private var obstructedSince: Instant?
     /// Since when the host of a rank is silent.
@@ -74,7 +75,9 @@ public struct GroupMachine: Hashable, Sendable {
         let isSilent =
             view.isPartnerSilent
             || view.ranks.contains { $0.absentSince != nil && $0.isHostSilent(at: now) }
-        if isSilent || wasSilent { silentUntil = now }
+        // A new leader may follow a cut of the network that it has not seen.
+        let isInherited = view.hasServed && view.load != nil
+        if isSilent || wasSilent ?? isInherited { silentUntil = now }
         wasSilent = isSilent
         // The wait begins again when a node returns, because TCP needs time too.
         let wait = max(policy.unresponsiveAfter, patience(view))

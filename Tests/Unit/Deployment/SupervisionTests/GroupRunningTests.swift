@@ -130,12 +130,22 @@ import Testing
         group.lose(1)
         _ = group.decide()
         group.view.load = .seconds(360)
-group.set(0, .unresponsive, reason: .silence)
-#expect(group.decide().end == nil)
-group.engineAnswers(.failing("timeout"))
-#expect(group.decide(after: .seconds(89)).end == nil)
-group.engineAnswers(.failing("timeout"))
-#expect(group.decide(after: .seconds(1)).end?.kind == .nodeLost)
+        group.set(0, .unresponsive, reason: .silence)
+        #expect(group.decide().end == nil)
+        group.engineAnswers(.failing("timeout"))
+        #expect(group.decide(after: .seconds(89)).end == nil)
+        group.engineAnswers(.failing("timeout"))
+        #expect(group.decide(after: .seconds(1)).end?.kind == .nodeLost)
+    }
+
+    @Test func `a new leader gives a silent engine the time to recover from a cut`() {
+        var group = GroupDriver()
+        group.view.hasServed = true
+        group.view.load = .seconds(360)
+        group.set(0, .unresponsive, reason: .silence)
+        #expect(group.decide().end == nil)
+        #expect(group.decide(after: .seconds(89)).end == nil)
+        #expect(group.decide(after: .seconds(1)).end != nil)
     }
 
     /// Rank 0 has ended or hangs. The agent of rank 1 has been absent for the given time, and its
