@@ -63,8 +63,12 @@ extension ReplicatedState {
     /// The revision that a rollback restores. While none is good yet, it is the last one that served before the wanted one.
     public var lastGood: Revision? {
         if let good = revisions.last(where: { $0.isGood && !isFallback($0) }) { return good }
-        let wanted = wantedRevision?.number ?? 0
-        return revisions.last { $0.isProven && $0.number < wanted && !isFallback($0) }
+        guard let wanted = wantedRevision else { return nil }
+        var served = revisions.filter {
+            $0.isProven && $0.number < wanted.number && !isFallback($0)
+        }
+        if case .undo = wanted.author { served.removeAll { $0.deployment == wanted.deployment } }
+        return served.last { $0.rightAnswers != nil } ?? served.last
     }
 
     private var neededRevisions: [UInt64] {
@@ -80,10 +84,11 @@ extension ReplicatedState {
 
     /// The author. A rollback of 2.0.0 may have restored a fallback, and then counts as that one.
     private func origin(of revision: Revision) -> Revision.Author {
-        guard case .undo = revision.author,
+        guard case .undo(let failed, _, _) = revision.author,
             let restored = revisions.last(where: {
-                $0.number < revision.number && $0.deployment == revision.deployment
+                $0.number < failed && $0.deployment == revision.deployment
             }),
+            restored.number < revision.number, restored.isProven,
             case .fallback(let wanted) = origin(of: restored)
         else { return revision.author }
         return .fallback(of: wanted)

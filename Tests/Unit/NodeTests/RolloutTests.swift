@@ -95,9 +95,7 @@ import WireProtocol
             let state = try? cluster.group("prefill-1", by: 0).state
             if state == .degraded { wasDegraded = true }
             let untouched = first.isSubset(of: cluster.processes)
-            withKnownIssue("a change that may interrupt does not wait for the first repair of an ejected group", isIntermittent: true) {
-#expect(untouched || state == .ready, "\(cluster.story)")
-}
+            #expect(untouched || state == .ready, "\(cluster.story)")
             return !untouched
         }
         #expect(wasDegraded)

@@ -1,6 +1,7 @@
 // The one rule for a rollback. An operator's change is *on trial* until it is good. If it fails before that, `lastGood` returns.
 
 import Base
+import Diagnosis
 import Doctor
 import Planning
 import Profiles
@@ -69,8 +70,11 @@ struct Rollback: Rules {
                 } > 1
         } else if record.failedBeforeChange {
             // It decides only when the service would otherwise stay down.
-            let isExhausted = record.isGivenUp || record.trialFailures >= timing.restartBudget
+            let limit = cause.reason.isHang && !hasAnswered(failed) ? 2 : timing.restartBudget
+            let isExhausted = record.isGivenUp || record.trialFailures >= limit
             isBad = isExhausted && !state.current.contains { $0.role == group.role }
+        } else if cause.diagnosis?.outlook == .needsOtherNode {
+            isBad = record.trialFailures > 1 || record.isGivenUp
         } else {
             let failsTests = !hasAnswered(failed) || cause.reason.isHang
             isBad = record.trialFailures > 1 || failsTests && state.isOnTrial(failed.assignment)
@@ -88,13 +92,16 @@ struct Rollback: Rules {
         let record = state.record(of: group.name)
         let isOverdue = found.hasBlocked(group.nodes, for: timing.obstacleLimit)
         let isOfChange = found.obstacles.contains { [.weights, .versions].contains($0.check) }
+        let isPeerLaunched = state.current.contains {
+            $0.role == group.role && $0.revision == state.revision
+        }
         let isBad: Bool
         if record.hasCurrent || state.servingPredecessor(of: group.name) != nil {
             isBad = isOverdue
-        } else if works(group.role) || record.failedBeforeChange && hasSoundPeer(group.name) {
+        } else if isPeerLaunched || record.failedBeforeChange && hasSoundPeer(group.name) {
             isBad = false
         } else {
-            isBad = state.isServing ? isOverdue : isOfChange
+            isBad = isOverdue || !state.isServing && isOfChange
         }
         guard isBad else { return nil }
         let rank = finding.node.flatMap(group.rank) ?? .master
@@ -107,10 +114,15 @@ struct Rollback: Rules {
 extension ReplicatedState {
     /// Whether an operator's change is not good yet, and an earlier revision could return.
     var hasTrial: Bool {
-        guard let wanted = wantedRevision, case .order = wanted.author, let lastGood else {
+        guard let wanted = wantedRevision, let lastGood, lastGood.number < wanted.number else {
             return false
         }
-        return lastGood.number < wanted.number
+        switch wanted.author {
+        case .order: return true
+        // The restored change was itself on trial.
+        case .undo: return !lastGood.isGood
+        case .file, .fallback, .retry: return false
+        }
     }
 
     /// Whether a group has its launch from the change on trial.
@@ -131,11 +143,13 @@ extension ReplicatedState {
 
     /// Notes the groups that fail before a change begins.
     mutating func markFailingGroups() {
-        for record in groups where plan?.contains(record.name) ?? false {
+        for record in (plan?.names ?? []).map(record) {
+            let nodes = plan?.group(record.name)?.nodes ?? []
             let current = current(of: record.name)
             let hasFault =
                 record.failures > 0 || record.lastEnd?.kind == .nodeLost
                 || current?.isEjected == true
+                || taints.contains { $0.isProof && nodes.contains($0.node) }
             if record.isFailing || hasFault && current?.takesTraffic != true {
                 update(record.name) { $0.failedBeforeChange = true }
             }
@@ -150,7 +164,11 @@ extension ReplicatedState {
                 $0.cause == .failures(of: record.name) && $0.since >= bad.time
             }
         }
-        for index in revisions.indices where revisions[index].number >= bad.number {
+        for index in revisions.indices where revisions[index].number > good.number {
+            guard
+                revisions[index].number >= bad.number
+                    || revisions[index].deployment == bad.deployment
+            else { continue }
             revisions[index].isProven = false
         }
         let fallback = servingFallback?.profile

@@ -391,8 +391,7 @@ struct Succession: Rules {
 
     /// Whether a group makes its first attempt beside those that serve. If it fails, no request has been lost for it.
     private func loadsOnFreeNodes(_ group: Assignment) -> Bool {
-        guard group.role.isEngine, state.isWanted(group.name), !hasFailedOrIsBlocked(group),
-            !isLeftBehind(group)
+        guard group.role.isEngine, state.isWanted(group.name), !hasFailedOrIsBlocked(group)
         else { return false }
         guard let new = state.current(of: group.name) else {
             return !state.occupants(of: group).contains(where: \.takesTraffic)
