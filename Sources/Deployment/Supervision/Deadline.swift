@@ -28,7 +28,7 @@ extension GroupWait {
     /// - Returns: how this wait ends at the latest.
     public func deadline(_ timing: Timing, load: Duration?) -> Deadline {
         switch self {
-        case .leftovers, .staleReport: .after(timing.exitLimit, then: .leaveNode)
+        case .leftovers: .after(timing.exitLimit, then: .leaveNode)
         case .absentRank: .after(timing.patience(forLoad: load), then: .proceed)
         case .firstReport: .after(timing.planGrace, then: .proceed)
         case .decodeTimeout(let time): .after(time, then: .proceed)
@@ -39,7 +39,8 @@ extension GroupWait {
             .lostLaunch(_, _, .startOrder):
             .needsOperator
         case .lostLaunch: .after(Self.adoptionLimit, then: .proceed)
-        case .examination, .admission, .store, .storeSharer, .role, .turn, .service, .lent:
+        case .staleReport, .examination, .admission, .store, .storeSharer, .role, .turn, .service,
+            .lent:
             .inherited
         }
     }

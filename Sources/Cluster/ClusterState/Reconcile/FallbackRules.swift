@@ -82,7 +82,12 @@ struct FallbackRules: Rules {
     }
 
     private func hasNoRepairLeft(_ group: Assignment) -> Bool {
-        if hasUnfitNode(group) { return true }
+        if let taint = unfitNode(of: group) {
+            if taint.impairment != nil { return true }
+            // The node may heal, and a fallback ends the other groups. The gate renews its taint after five minutes.
+            return situation.hasCome(
+                taint.since + min(state.patience(of: group.name), .seconds(240)))
+        }
         // By then, each node has had its turn to be replaced.
         let limit = timing.obstacleLimit * (group.nodes.count + 2)
         let isBlocked =
@@ -99,7 +104,9 @@ struct FallbackRules: Rules {
     func watchReturn(_ next: inout ReplicatedState) {
         guard state.isFallback, let wanted, !seen.isPreview else { return }
         let isAllowed = wanted.policy.returnsFromFallback && state.maintenance?.fallback == nil
-        let isStarted = state.plan?.names.allSatisfy(state.isWanted) ?? false
+        let isStarted = deployment.profile.roles.allSatisfy {
+            (0..<$0.groups).map($0.role.group).contains(where: state.isWanted)
+        }
         // The clock of a new leader may be behind.
         let since = min(state.fallback.fitsSince ?? stamp.time, stamp.time)
         next.fallback.fitsSince = isAllowed && isStarted && fits(wanted) ? since : nil
@@ -112,9 +119,17 @@ struct FallbackRules: Rules {
         }
     }
 
-    /// Whether the fallback has served, and a role of it must now load again.
+    /// Whether the wanted deployment lacked nodes when this fallback began, and no return has failed.
+    private var areNodesBack: Bool {
+        guard let since = state.fallback.fitsSince, let begin = state.revisions.last?.time else {
+            return false
+        }
+        return since - begin > timing.stableView && state.fallback.failedReturns == 0
+    }
+
+    /// Whether a role of the fallback must load. A fallback that runs for failures first gets its own attempts.
     private var isLoadDue: Bool {
-        state.provenRevision == state.revision
+        (state.provenRevision == state.revision || areNodesBack && !state.isServing)
             && deployment.profile.roles.contains { role in
                 !state.running.contains { $0.role == role.role && $0.stage != .withdrawn }
                     && !state.retired.contains { $0.role == role.role }
@@ -135,9 +150,11 @@ struct FallbackRules: Rules {
 
 extension Rules {
     /// Whether the plan has left a group on a node where it cannot start.
-    func hasUnfitNode(_ group: Assignment) -> Bool {
+    func hasUnfitNode(_ group: Assignment) -> Bool { unfitNode(of: group) != nil }
+
+    fileprivate func unfitNode(of group: Assignment) -> Taint? {
         let obstacles = seen[group.name].gate.examination?.obstacles ?? []
-        return state.taints.contains { taint in
+        return state.taints.first { taint in
             guard taint.isProof, group.rank(of: taint.node) != nil else { return false }
             return taint.stuckShard != nil || obstacles.contains { $0.node == taint.node }
         }

@@ -123,16 +123,26 @@ struct HealthRules: Rules {
         }
     }
 
+    private var hasSpare: Bool { state.plan?.spares.isEmpty == false }
+
     /// The failed tests of an instance, if they have lasted so long that waiting will not help.
     private func proof(against instance: Instance) -> CanaryFinding? {
-        guard case .failing(let finding, let time) = seen[instance].health,
-            !seen[instance].awaitsNetwork
+        guard case .failing(let finding, let time) = seen[instance].health
         else { return nil }
         var limit = timing.unresponsiveAfter
         if case .blocked(_, let processes) = finding.evidence, processes.areStopped { limit /= 2 }
         // A wrong answer is proof. A missing one is silence.
         if finding.symptom == .timeout || finding.evidence == .unreachable {
             limit = max(limit, (state.expectedLoad(of: instance.name) ?? .zero) / 4)
+        }
+        // A path that seems blocked may open again. Another load on the same nodes would only delay that.
+        let hasRestarted = state.record(of: instance.name).series.failedTests > 0
+        if [.unexplained, .unreachable].contains(finding.evidence), hasRestarted, !hasSpare {
+            limit = max(limit, timing.unresponsiveAfter * 6)
+        }
+        // A silent node may explain the failures, and TCP needs time after its return.
+        if seen[instance].awaitsNetwork {
+            limit = max(limit, state.patience(of: instance.name)) * 3
         }
         // A slow group is ended only when it has long been without requests.
         if finding.isSlow {
@@ -147,7 +157,7 @@ struct HealthRules: Rules {
         with failed: Instance, _ finding: CanaryFinding, _ next: inout ReplicatedState
     ) {
         // With a spare, the second restart is on another node.
-        let loneRestarts = state.plan?.spares.isEmpty == false ? 2 : 1
+        let loneRestarts = hasSpare ? 2 : 1
         guard finding.mayLieInPair, next.record(of: failed.name).series.failedTests > loneRestarts,
             !next.instances.contains(where: { $0.role == failed.role && $0.takesTraffic })
         else { return }

@@ -272,10 +272,20 @@ struct Rollout: Rules {
             case .fixed: state.isServing && router.workers.contains(worker) != engine.takesTraffic
             case .listed(let urls):
                 urls.contains(worker.url) != engine.takesTraffic && !isReachedElsewhere(engine)
-            case .untold: true
+            case .untold: !isAbandoned(router)
             case .irrelevant: false
             }
         }?.name
+    }
+
+    /// Whether the agent of a router has long been away, and clients have another router.
+    private func isAbandoned(_ router: Instance) -> Bool {
+        guard let absence = seen.absences[router.nodes[0]],
+            situation.hasPassed(timing.obstacleLimit, absence.duration)
+        else { return false }
+        return state.current.contains {
+            $0.role == .router && seen.absences[$0.nodes[0]] == nil && seen[$0].answers == .yes
+        }
     }
 
     /// Whether an engine has long served through some router. One that still lacks it cannot reach it, and is not awaited.
