@@ -170,13 +170,13 @@ model_path: /data/glm-5.1-w4a8
 #   drain_timeout: 15m       # how long a group that an order replaces or stops may take to finish its requests
 #   stop_grace: 20s          # the time between SIGTERM and SIGKILL after a failure, and with --at-once
 #   obstacle_limit: 5m       # how long an error may delay a start before the group tries other nodes
-#   stable_view: 15s         # how long a node must be gone before its group restarts
+#   stable_view: 15s         # a group waits for a silent node for a quarter of its load, and at least so long
 #   return_hold: 60s         # how long a lost node must be back before missing groups start on it; longer if it is lost again;
 #                            # also how long a group must serve after a failure before a change goes on
 #   unresponsive_after: 60s  # how long a serving engine may fail its tests before its group restarts
 #   canary_interval: 10s     # how often a test request checks the answers of each group; or off
 #   backoff_initial: 5s      # the pause before the first restart; each further failure doubles it
 #   backoff_limit: 10m       # the longest pause before a restart
-#   restart_budget: 5        # the fallback runs after so many failures in a row at the latest; a deployment that has never served is given up
-#   settle_after: 5m         # how long a group must serve before its earlier failures no longer count
+#   restart_budget: 5        # the fallback runs after so many failures in a row; a deployment that has never served is given up
+#   settle_after: 5m         # how long a group must serve before its earlier failures no longer count, and before a change is good
 #   plan_grace: 30s          # how long a new leader waits for missing nodes before the first plan

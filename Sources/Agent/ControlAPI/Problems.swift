@@ -44,6 +44,9 @@ public struct ProblemsAnswer: Codable, Sendable {
         // If the whole deployment is stopped, the problem of the cluster explains all groups.
         for group in status.allGroups where status.wanted != .stopped && !group.isHandingOver {
             if status.maintenance?.stopped.contains(group.name) ?? false { continue }
+            if status.isEndingFallback, [.waiting, .starting, .ready].contains(group.state) {
+                continue
+            }
             let answer = WhyAnswer(group, status)
             guard var problem = Problem(answer, group.availability) else { continue }
             // A router without engines is a consequence, and must not look like a second cause.
@@ -56,6 +59,14 @@ public struct ProblemsAnswer: Codable, Sendable {
         all += Problem.ofDies(status.members.filter { Problem.ofTaints($0) == nil })
         all += Problem.ofNotes(status.notes)
         problems = all.filter { $0.severity == .error } + all.filter { $0.severity != .error }
+    }
+}
+
+extension ClusterStatus {
+    /// Whether a fallback still serves, while the wanted deployment is in force again.
+    fileprivate var isEndingFallback: Bool {
+        service.cause == .fallback && serving == true && fallback == nil
+            && rollout?.isHalted == false
     }
 }
 
@@ -88,6 +99,9 @@ extension Problem {
             severity: .warning, group: answer.group, title: "\(answer.group) \(phrase)",
             sentences: current)
         switch (answer.state, answer.presentFailure) {
+        case (.ready, let failure?) where failure.suspicion != nil && failure.restartRule != nil:
+            title = "\(answer.group) has crashed, and serves again"
+            sentences = answer.sentences(of: failure)
         case (.ready, _):
             // Without a leader, every group has the remark that nobody checks it.
             let isUnchecked = availability.isStale && answer.serving != false
@@ -114,6 +128,11 @@ extension Problem {
         }
         if !status.quorum.ok { return problem(.error, "\(status.node) has no leader") }
         if status.wanted == .stopped { return problem(.warning, "The deployment is stopped") }
+        if status.isEndingFallback {
+            let text =
+                "The wanted deployment loads. The fallback serves until its nodes are needed."
+            return [Problem(severity: .warning, title: "The fallback ends", sentences: [text])]
+        }
         if status.service.cause == .fallback, status.maintenance == nil {
             let remedy =
                 status.fallback?.latestReturn == nil

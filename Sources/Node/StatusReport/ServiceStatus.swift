@@ -99,8 +99,13 @@ extension StatusReport {
         guard let planned = state.plan?.group(record.name) else {
             return .waits(state.borrower(from: record.name) == nil ? .nodes : .change)
         }
+        if state.pause != nil, planned.nodes.contains(where: { absentSince($0) != nil }) {
+            return .waits(.operator)
+        }
         if let current = state.current(of: record.name) {
-            if state.pause != nil, current.hasServed { return .waits(.operator) }
+            if state.pause != nil, current.hasServed || summary?.condition == .stopping {
+                return .waits(.operator)
+            }
             // The generation ends at `until` if its node or its progress does not return.
             if case .noSpare = summary?.then { return .waits(.decision) }
             // The limit of a silent host moves with each probe. Such a generation mostly ends when its patience is over.

@@ -126,7 +126,8 @@ extension ClusterStatus.Fallback {
         }
         return
             "Its return begins in the first minute without requests after \(earliestReturn.secondText), "
-            + "and at \(latestReturn.secondText) at the latest. To return now, \(order)"
+            + "and at \(latestReturn.secondText) at the latest. New requests then fail until the running ones and one load have ended. "
+            + "To return now, \(order)"
     }
 }
 
@@ -197,7 +198,7 @@ extension ClusterStatus.Rollout {
 
 extension StatusReport {
     static func withheldText(_ event: LedgerEvent) -> String {
-        guard [.ended, .retired, .withdrawn].contains(event.kind), let group = event.group else {
+        guard [.ended, .retired].contains(event.kind), let group = event.group else {
             return "decide: \(event.text)"
         }
         return "end \(group): \(event.text)"
@@ -205,7 +206,7 @@ extension StatusReport {
 
     static func suspectedRequestText(crashes: Int) -> String {
         "\(crashes) engines have crashed in the same way while they served, so a request may be the cause. "
-            + "To capture it, add `--crash-dump-folder DIRECTORY` to the arguments of this role. "
+            + "To capture it, add `--crash-dump-folder DIRECTORY` to the arguments of this role, and the flag to `allow.settings`. "
             + "SGLang then saves the requests of the last five minutes at a crash. They contain the prompts of users."
     }
 

@@ -62,7 +62,7 @@ extension EndToEnd {
                 try kill("prefill-0", of: cluster, prefill: 7, decode: 3)
                 let reasons = try endings(of: "decode-0", cluster)
                 #expect(
-                    reasons.map { $0.hasPrefix("prefill-0 restarted alone twice") } == [
+                    reasons.map { $0.hasPrefix("prefill-0 has restarted alone") } == [
                         true, true,
                     ],
                     "\(reasons)")

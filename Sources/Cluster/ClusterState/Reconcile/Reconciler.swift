@@ -21,14 +21,27 @@ public struct Reconciler: Sendable {
         guard let pause = state.pause, !seen.isPreview, decision.next == nil else {
             return decision
         }
-        var resumed = state
-        resumed.pause = nil
         // A fixed time keeps the report the same from one decision to the next.
-        decision.withheld = (decide(resumed, seen, at: now).next?.events(since: state) ?? []).map {
+        decision.withheld = stepsAfterResume(state, seen, at: now).map {
             LedgerEvent(sequence: 0, time: pause.since, content: $0.content, askedBy: nil)
                 .withoutEngineText
         }
         return decision
+    }
+
+    /// What would happen before the next launch. The observations say nothing about the time after it.
+    private mutating func stepsAfterResume(
+        _ state: ReplicatedState, _ seen: Observations, at now: WallTime
+    ) -> [LedgerEvent] {
+        var resumed = state
+        resumed.pause = nil
+        for _ in 0..<8 {
+            guard let next = decide(resumed, seen, at: now).next,
+                !next.events(since: resumed).contains(where: { $0.kind == .launched })
+            else { break }
+            resumed = next
+        }
+        return resumed.events(since: state).filter { $0.kind != .withdrawn }
     }
 
     private typealias Rule = (inout ReplicatedState) -> Void
@@ -101,7 +114,7 @@ public struct Decision: Sendable {
     /// What becomes of the ranks of absent nodes.
     public internal(set) var takeovers: [GroupName: Takeover] = [:]
     public internal(set) var planWait: PlanWait?
-    /// During a pause: the next step that the leader would take without it.
+    /// During a pause: the next steps that the leader would take without it.
     public internal(set) var withheld: [LedgerEvent] = []
     /// How soon a rule may act without any other change.
     public internal(set) var dueIn: Duration?
@@ -182,11 +195,11 @@ extension Rules {
         hasTests && instance.role.isEngine ? instance.hasPassed : instance.servesSince != nil
     }
 
-    /// Whether another group of the role gets requests, and nothing speaks against it.
+    /// Whether another group of the role gets requests, has given a right answer, and nothing speaks against it.
     func hasSoundPeer(_ name: GroupName) -> Bool {
         state.workers.contains {
             $0.name != name && $0.role == name.role && seen[$0].answers == .yes
-                && seen[$0].health.finding == nil
+                && hasAnswered($0) && seen[$0].health.finding == nil
         }
     }
 

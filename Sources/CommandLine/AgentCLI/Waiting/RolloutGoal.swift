@@ -51,6 +51,12 @@ struct RolloutGoal: Goal {
                 Pending(subject: $0.subject, state: $0.state)
             }
         }
+        if let pause = status.pause, !pause.wouldDo.isEmpty, !progress.pending.isEmpty {
+            progress.pending.append(
+                Pending(
+                    subject: "a repair", state: "waits for `glm-agent resume`",
+                    obstacle: status.serving == true ? nil : .passing(pause.text)))
+        }
         if status.wanted != .stopped {
             let stopped = status.allGroups.filter { $0.state == .stopped }.map(\.name)
             progress.done =

@@ -45,7 +45,7 @@ extension EndReason {
         case .revoked(let place): "\(place.holder), is revoked"
         case .preempted(let group): "\(group) needs its nodes, because no others are free"
         case .jointRestart(let group, let failure):
-            "\(group) restarted alone twice, and \(failure.symptomText). Nothing serves, so all groups restart together"
+            "\(group) has restarted alone, and \(failure.symptomText). Nothing serves, so all groups restart together"
         case .decodeRankLimit(let limit, let version):
             "decode restarts, and with MemFabric \(version) a prefill rank can meet only \(limit) decode ranks in its life"
         case .storeLost(let owner, let ended):

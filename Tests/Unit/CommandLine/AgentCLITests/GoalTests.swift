@@ -119,6 +119,21 @@ import Testing
         #expect(pending(RolloutGoal(), status(state: .stopped)) == [], "nobody wants it to run")
     }
 
+    @Test func `a change is not done before its first right answer`() {
+        var now = status()
+        now.groups[0].tests = .failing
+        #expect(pending(RolloutGoal(), now) == ["decode-0?"])
+        now.groups[0].tests = .passed
+        #expect(pending(RolloutGoal(), now) == [])
+    }
+
+    @Test func `a change does not wait for a group that was failing before`() {
+        var now = status(state: .backoff)
+        #expect(pending(RolloutGoal(), now) == ["decode-0"])
+        now.groups[0].failedBeforeChange = true
+        #expect(pending(RolloutGoal(), now) == [])
+    }
+
     @Test func `an order is not complete while a predecessor finishes its requests`() {
         var now = status(generation: 2, rollout: (["decode-0"], "", false))
         now.rollout?.predecessors = [
