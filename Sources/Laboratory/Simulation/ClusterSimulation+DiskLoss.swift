@@ -34,7 +34,7 @@ struct DiskLossWatch {
             isWanted = state.isWanted
             stopped = state.groups.filter(\.isStoppedByOperator).map(\.name)
             cordoned = state.taints.filter { $0.effect != .preferNoSchedule }.map(\.node)
-            deployment = state.deployment
+            deployment = state.wantedRevision?.deployment
         }
     }
 }

@@ -102,11 +102,24 @@ extension Invariants {
             // Every engine depends on the address of a shared store. Ranks move only while the group does not run.
             let hasMoved = planned?.ranks != instance.assignment.ranks
 
-            return isApplyOrdered || !hasMoved && mayShareStore(instance)
+            return isChanged(instance, reason, state) || !hasMoved && mayShareStore(instance)
                 || planned?.role == .router
                 || yieldsNodes(instance, state)
                 || mustLeave
         }
+    }
+
+    /// Whether a revision has asked for another launch than this one, or for none. That revision may be undone by now.
+    private func isChanged(_ instance: Instance, _ reason: EndReason, _ state: ReplicatedState)
+        -> Bool
+    {
+        guard isApplyOrdered else { return false }
+        if instance.revision < state.revision { return true }
+        return reason != .planChanged
+            && state.revisions.contains {
+                !$0.deployment.runsTheSame(instance.assignment)
+                    || $0.deployment.profile.groups(of: instance.role) <= instance.assignment.index
+            }
     }
 
     /// Whether a generation could not pair with the groups that are launched now.
