@@ -110,8 +110,8 @@ import Testing
     private func withFallback() throws -> Cluster {
         var cluster = try Cluster(.onePrefill, nodes: 4) {
             $0.hasFallback = true
-$0.restartBudget = 3
-$0.deployment.engine = .sglang
+            $0.restartBudget = 3
+            $0.deployment.engine = .sglang
         }
         cluster.settle()
         return cluster
@@ -207,7 +207,7 @@ $0.deployment.engine = .sglang
         let mixed = try ProfileCatalog.profile(named: Shape.mixed.rawValue).scaled(to: [.router: 1])
         var cluster = try Cluster(.onePrefill, nodes: 4) {
             $0.deployment.fallbacks = hasFallback ? [mixed] : []
-$0.deployment.policy.returnsFromFallback = false
+            $0.deployment.policy.returnsFromFallback = false
         }
         cluster.settle()
         let wanted = try #require(cluster.machine(0).state.deployment)

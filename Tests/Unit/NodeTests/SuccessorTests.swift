@@ -225,9 +225,9 @@ import Testing
         let mixed = try ProfileCatalog.profile(named: Shape.mixed.rawValue)
         var cluster = try settled(.onePrefill, nodes: 4) {
             $0.deployment.fallbacks = [mixed]
-$0.deployment.policy.returnsFromFallback = false
-$0.restartBudget = 3
-$0.failsAtStart = { $0.group.name == "decode-0" && $0.generation > Generation(1) }
+            $0.deployment.policy.returnsFromFallback = false
+            $0.restartBudget = 3
+            $0.failsAtStart = { $0.group.name == "decode-0" && $0.generation > Generation(1) }
         }
         let wanted = try #require(cluster.machine(0).state.deployment)
         cluster.simulation.crashHost(3)

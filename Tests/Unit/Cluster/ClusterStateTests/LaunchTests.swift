@@ -213,6 +213,7 @@ import Testing
         state.end("decode-0")
         state.launch("decode-0")
         state.load("decode-0")
+        state.update(state.record(of: Self.decode).id) { $0.hasPassed = true }
         for (seconds, failures, due) in [(299, 1, Duration.seconds(1)), (300, 0, nil), (0, 0, nil)]
         {
             seen.instances[state.record(of: Self.decode).id, default: InstanceFacts()].healthyFor =

@@ -105,6 +105,39 @@ extension World {
         world.expect(world.state.taints.isEmpty)
     }
 
+    @Test func `a pause ends nothing, and tells that the fallback would begin`() throws {
+        var world = try Layout(shape: "1P1D", nodes: 4, hasFallback: true).world()
+        let running = world.state.running.map(\.id)
+        world.give(.pause(for: nil))
+        world.inject(.lose(decodeNode, for: .forever))
+        world.run(for: .seconds(600))
+        world.expect(world.state.running.map(\.id) == running)
+        world.expect(world.withheld.contains { $0.kind == .deployed })
+        world.give(.resume)
+        world.run(for: .seconds(600))
+        world.expect(world.client.isServed)
+    }
+
+    @Test func `a process that ends a little late begins no fallback`() throws {
+        var world = try Layout(shape: "1P1D", nodes: 4, memfabric: "1.1.3", hasFallback: true)
+            .world()
+        let loads = world.loads
+        world.inject(.defect(decodeNode, .hungDriver))
+        world.run(for: Timing().exitLimit + .seconds(30))
+        world.mend(decodeNode)
+        world.expectWhole()
+        world.expect(world.loads == loads + 1)
+    }
+
+    @Test func `a fallback that fails its start ends if the nodes are back`() throws {
+        var world = try Layout(shape: "1P1D", nodes: 4, hasFallback: true).world()
+        world.inject(.lose(decodeNode, for: .seconds(150)))
+        world.run(for: .seconds(300))
+        world.inject(.kill(try #require(world.state.current(of: Role.mixed.group(0))).nodes[0]))
+        world.run(for: world.load + .seconds(120))
+        world.expect(world.client.isServed && !world.state.isFallback)
+    }
+
     @Test(
         arguments: [Change.firstRole, .lastRole, .weights],
         [

@@ -14,11 +14,13 @@ private let isThorough = getenv("GLM_TEST_NIGHTLY") != nil
 let chosenCase = getenv("GLM_TEST_CASE").map { String(cString: $0) }
 private let careful = Strategy(mayInterrupt: false)
 
-/// All cases take too long for each run. So a run takes a share, which GLM_TEST_COMMIT selects. `Tests/run thorough` runs all.
+/// All cases take hours. So a run takes one share of them, which GLM_TEST_COMMIT selects. GLM_TEST_SHARES asks for more shares.
 private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
     if let chosenCase { return name.contains(chosenCase) }
     let commit = getenv("GLM_TEST_COMMIT").map { String(cString: $0) } ?? ""
-    return isThorough || ((commit + name).utf8.fnv1a >> 8) % share == 0
+    let shares =
+        getenv("GLM_TEST_SHARES").flatMap { UInt64(String(cString: $0)) } ?? (isThorough ? 20 : 1)
+    return ((commit + name).utf8.fnv1a >> 8) % share < shares
 }
 
 @Suite struct ReconcileTests {

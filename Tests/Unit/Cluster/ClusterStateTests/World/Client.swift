@@ -36,6 +36,8 @@ struct Client {
     private var lackedNodesAt: Duration?
     private var harmfulSince: [InstanceID: Duration] = [:]
     private var untoldSince: Duration?
+    /// When an order last waited for consent. It needs its loads after that.
+    private var heldAt = Duration.zero
 
     mutating func complain(_ text: String) { complaint = complaint ?? text }
 
@@ -51,6 +53,7 @@ struct Client {
     mutating func heard(_ order: Order, in world: World) {
         if world.now - lastChange > convergenceTime(in: world) {
             hadFaultSinceOrder = !world.defects.isEmpty
+            if world.held.isEmpty { restarted = [] }
         }
         noteChange(at: world.now)
         orderedAt = world.now
@@ -91,10 +94,13 @@ struct Client {
 
     /// A healthy load may end only for an order, for another profile, for a role without nodes, or with its transfer store.
     mutating func stopped(_ id: InstanceID, in world: World) {
+        let lacksNodes =
+            !world.absences.isEmpty || !drained.isEmpty || !world.unkillable.isEmpty
+            || world.defects.values.contains(.badDie)
         guard let engine = world.engines[id], engine.role.isEngine, engine.death == nil,
             engine.loadedAt > world.now,
             engine.deployment == world.state.deployment, world.memfabric != "1.0.8",
-            world.absences.isEmpty, drained.isEmpty, !isRecent(orderedAt, world)
+            !lacksNodes, !isRecent(orderedAt, world)
         else { return }
         complain("a healthy load of \(id.group) is ended")
     }
@@ -119,7 +125,7 @@ struct Client {
         world.engines.filter { $0.value.role == .router && world.answers($0.key) }.map {
             _, router in
             router.workers.filter {
-                world.answers($0) && $0.group.role.flatMap(router.deployment.profile.role) != nil
+                world.answers($0) && $0.group.role.map(router.launch.roles.contains) ?? false
             }
         }
     }
@@ -152,7 +158,10 @@ struct Client {
                 "healthy nodes suffice, and the client had no answer for \(Int(needlessHarm.inSeconds)) s"
             )
         }
-        guard world.now >= max(lastChange, world.storageReturns) + convergenceTime(in: world) else {
+        if world.excuses(.orderLacksConsent) { heldAt = world.now }
+        guard
+            world.now >= max(lastChange, heldAt, world.storageReturns) + convergenceTime(in: world)
+        else {
             return
         }
         if let lack = lack(of: wanted, in: world) {
@@ -201,8 +210,11 @@ struct Client {
     private mutating func judgeEjections(_ world: World) {
         let workers = Set(workers(in: world).joined())
         func isGood(_ id: InstanceID) -> Bool { world.works(id) && !world.has(.slow, id) }
+        func isBad(_ id: InstanceID) -> Bool {
+            !world.works(id) || !isGood(id) && !world.excuses(.changeMayBeSlower)
+        }
         let harmful = workers.filter { bad in
-            isServed && !isGood(bad) && !world.excuses(.agentIsAway)
+            isServed && isBad(bad) && !world.excuses(.agentIsAway)
                 && workers.contains {
                     $0.group.role == bad.group.role && $0.group != bad.group && isGood($0)
                 }
@@ -240,7 +252,7 @@ struct Client {
     private func lack(of wanted: Deployment, in world: World) -> String? {
         let healthy = healthyNodes(in: world)
         guard healthy >= wanted.profile.leastNodes,
-            !world.excuses(.defectIsHidden, .orderLacksConsent, .agentIsAway)
+            !world.excuses(.defectIsHidden, .agentIsAway)
         else { return nil }
         guard isServed else { return "the client has no answer" }
         for (id, engine) in world.engines.sorted(by: { $0.key < $1.key }) where engine.role.isEngine

@@ -20,6 +20,8 @@ enum Excuse {
     case defectIsHidden
     /// Without its agent, a node tests nothing, and its router learns nothing.
     case agentIsAway
+    /// An operator may want a revision that is slower. So the speeds of two revisions say nothing about a node.
+    case changeMayBeSlower
 
     func applies(in world: World) -> Bool {
         switch self {
@@ -38,6 +40,7 @@ enum Excuse {
                 || world.held.contains(.interruption) && world.client.hasRefusedInterruption
         case .faultHitChange: return world.client.hadFaultSinceOrder
         case .defectIsHidden: return !world.defects.isEmpty
+        case .changeMayBeSlower: return Set(world.state.running.map(\.revision)).count > 1
         case .agentIsAway: return world.absences.values.contains { $0.kind == .agentDown }
         }
     }

@@ -36,10 +36,29 @@ struct World {
         let time: Range<Duration>
     }
 
-    /// The processes of one launch.
-    struct Engine {
+    /// What an engine was started with. It is a class, because copies of these large values would take most of the time.
+    final class Launch: Sendable {
         let assignment: Assignment
         let deployment: Deployment
+        let nodes: [NodeID]
+        let role: Role
+        let roles: [Role]
+        let talksNonsense: Bool
+
+        init(_ assignment: Assignment, _ deployment: Deployment) {
+            self.assignment = assignment
+            self.deployment = deployment
+            nodes = assignment.nodes
+            role = assignment.role
+            roles = deployment.profile.roles.map(\.role)
+            talksNonsense =
+                deployment.profile.role(role)?.environment.contains(nonsenseVariable) ?? false
+        }
+    }
+
+    /// The processes of one launch.
+    struct Engine {
+        let launch: Launch
         let loadedAt: Duration
         /// When and where it ends by itself. Without a node, all ranks fail together.
         var death: (time: Duration, node: NodeID?)?
@@ -55,7 +74,10 @@ struct World {
         /// The engine whose transfer store it uses.
         var store: InstanceID?
 
-        var role: Role { assignment.role }
+        var assignment: Assignment { launch.assignment }
+        var deployment: Deployment { launch.deployment }
+        var nodes: [NodeID] { launch.nodes }
+        var role: Role { launch.role }
     }
 
     let nodes: [ConfiguredNode]
@@ -74,6 +96,8 @@ struct World {
     var hasRequests = true
     /// What the leader says that its orders wait for.
     private(set) var held: [GroupWait] = []
+    /// What the leader would do without a pause.
+    private(set) var withheld: [LedgerEvent] = []
     /// No load succeeds before this time.
     var storageReturns = Duration.zero
     var leader = Leader()
@@ -179,6 +203,7 @@ struct World {
                 let decision = reconciler.reconcile(state, seen, at: stamp.time)
                 decisionDue = decision.dueIn.map { now + $0 }
                 held = decision.held.map { Array($0.values) } ?? held
+                withheld = decision.withheld
                 guard let decided = decision.next else {
                     let told = state.instances.filter {
                         $0.takesTraffic && $0.role.isEngine && seen[$0].answers == .yes
@@ -222,7 +247,7 @@ struct World {
 
     private mutating func stop(_ id: InstanceID) {
         client.stopped(id, in: self)
-        for (rank, node) in (engines[id]?.assignment.nodes ?? []).enumerated()
+        for (rank, node) in (engines[id]?.nodes ?? []).enumerated()
         where defects[node] == .hungDriver && id.group.role != .router {
             unkillable.append(
                 Leftover(
@@ -247,7 +272,7 @@ struct World {
         let away = instance.nodes.compactMap { absences[$0]?.time.upperBound }.max()
         let loadedAt = (away ?? now) + (instance.role.isEngine ? load + spread : .seconds(3))
         var engine = Engine(
-            assignment: instance.assignment, deployment: deployment, loadedAt: loadedAt)
+            launch: Launch(instance.assignment, deployment), loadedAt: loadedAt)
         if instance.role.isEngine {
             loads += 1
             engine.death = fate(of: engine)
@@ -257,7 +282,7 @@ struct World {
                 ? instance.id : engines.keys.filter { $0.group == owner }.max()
             // An agent waits for the end of an engine that it has stopped, but not for one that should run.
             for (id, other) in engines where other.role.isEngine && isAlive(id) {
-                guard other.assignment.nodes.contains(where: instance.has) else { continue }
+                guard other.nodes.contains(where: instance.has) else { continue }
                 client.complain(
                     "\(instance.name) starts on a node of \(id.group), which still runs")
             }
@@ -279,16 +304,21 @@ struct World {
         let profile = engine.deployment.profile
         let isBad = profile.role(engine.role)?.environment.contains(Self.badVariable) ?? false
         if isBad || now < storageReturns { return (now + .seconds(45), nil) }
-        for node in engine.assignment.nodes {
+        for node in engine.nodes {
             if case .failsLoads(let isBlamed) = defects[node] {
-                return (now + load / 2, isBlamed ? node : engine.assignment.nodes[0])
+                return (now + load / 2, isBlamed ? node : engine.nodes[0])
             }
         }
-        for node in engine.assignment.nodes {
-            if case .crashes(let time) = defects[node] { return (engine.loadedAt + time, node) }
+        var crashes: [(time: Duration, node: NodeID?)] = []
+        for node in engine.nodes {
+            if case .crashes(let time) = defects[node] {
+                crashes.append((engine.loadedAt + time, node))
+            }
         }
-        let crashes = profile.role(engine.role)?.environment.contains(Self.crashVariable) ?? false
-        return crashes ? (engine.loadedAt + .seconds(60), engine.assignment.nodes[0]) : nil
+        if profile.role(engine.role)?.environment.contains(Self.crashVariable) ?? false {
+            crashes.append((engine.loadedAt + .seconds(60), engine.nodes[0]))
+        }
+        return crashes.min { $0.time < $1.time }
     }
 
     /// The agent of a router gives it the engines that take traffic, and takes the others away.
@@ -296,7 +326,7 @@ struct World {
         routersFollowAt = nil
         let workers = state.instances.filter { $0.takesTraffic && $0.role.isEngine }.map(\.id)
         for (id, router) in engines
-        where router.role == .router && absences[router.assignment.nodes[0]] == nil {
+        where router.role == .router && absences[router.nodes[0]] == nil {
             engines[id]?.workers = workers
         }
         judge(isCausedByCluster: true)
@@ -310,29 +340,26 @@ struct World {
     }
 
     func answers(_ id: InstanceID) -> Bool {
-        isAlive(id) && engines[id]?.loadedAt ?? .forever <= now
-            && !(engines[id]?.assignment.nodes.contains { absences[$0]?.kind == .unplugged }
-                ?? false)
+        guard let engine = engines[id], engine.loadedAt <= now, isAlive(id) else { return false }
+        return absences.isEmpty || !engine.nodes.contains { absences[$0]?.kind == .unplugged }
     }
 
     func hangs(_ id: InstanceID) -> Bool { engines[id]?.hang?.contains(now) ?? false }
 
     func talksNonsense(_ id: InstanceID) -> Bool {
-        guard let engine = engines[id] else { return false }
-        let environment = engine.deployment.profile.role(engine.role)?.environment ?? []
-        return has(.nonsense, id) || environment.contains(Self.nonsenseVariable)
+        has(.nonsense, id) || engines[id]?.launch.talksNonsense ?? false
     }
 
     func has(_ defect: Defect, _ id: InstanceID) -> Bool {
-        id.group.role != .router
-            && engines[id]?.assignment.nodes.contains { defects[$0] == defect } ?? false
+        !defects.isEmpty && id.group.role != .router
+            && engines[id]?.nodes.contains { defects[$0] == defect } ?? false
     }
 
     /// Whether an engine does its part of a request right.
     func works(_ id: InstanceID) -> Bool {
         guard let engine = engines[id] else { return false }
         return answers(id) && !hangs(id) && !talksNonsense(id)
-            && !(engine.role == .prefill && defects[engine.assignment.nodes[0]] == .cutOff)
+            && !(engine.role == .prefill && defects[engine.nodes[0]] == .cutOff)
     }
 
     /// The behaviour of MemFabric is written here again, so that a wrong entry in memfabric.yaml is found.
