@@ -123,7 +123,6 @@ extension ReplicatedState {
     public func orders(within allowance: Allowance) -> Allowance {
         let current = [
             deployment, wantedRevision?.deployment, deployment(ofRevision: provenRevision),
-            lastGood?.deployment,
         ]
         return allowance.forOrders(current: current.compactMap { $0 }, rollbacks: liveDeployments)
     }
