@@ -10,7 +10,7 @@ extension Service.Cause {
         case .noNodes: "a lack of nodes"
         case .fallback: "a fallback"
         case .stopped: "an operator's stop"
-        case .change: "a planned change"
+        case .change: "an operator's change"
         case .firstStart: "the first start"
         }
     }
