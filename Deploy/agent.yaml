@@ -1,7 +1,7 @@
 # The configuration of glm-agent. `glm-agent apply FILE` makes the cluster what the file says, and gives each node a copy
 # at /etc/glm-agent/agent.yaml. A line that is commented out shows a default or an example. Relative paths start at this file.
 # The settings profile, profile_file, groups, overrides, model_path, engine, endpoint, api_key_file, fallback,
-# fallback_return, launch_gate, preflight and timing are the deployment.
+# fallback_return, random_weights, launch_gate, preflight and timing are the deployment.
 # The copy on a node only seeds the first one, and limits later ones.
 
 # The name of the cluster. An agent rejects agents of other clusters.
@@ -62,6 +62,10 @@ profile: glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms
 
 # The directory of the weights, the same on every node.
 model_path: /data/glm-5.1-w4a8
+
+# Set this for a trial with random weights. Such a model knows no answer to the test requests, so its first answers count
+# as right. This setting needs version 2.1.0 on all nodes.
+# random_weights: false
 
 # The program that serves: sglang, or rehearsal, the built-in engine that needs no NPU, or your own command.
 # Your command gets the published command as its arguments, and the published environment.
@@ -173,7 +177,7 @@ model_path: /data/glm-5.1-w4a8
 #   stable_view: 15s         # a group waits for a silent node for a quarter of its load, and at least so long
 #   return_hold: 60s         # how long a lost node must be back before missing groups start on it; longer if it is lost again;
 #                            # also how long a group must serve after a failure before a change goes on
-#   unresponsive_after: 60s  # how long a serving engine may fail its tests before its group restarts
+#   unresponsive_after: 60s  # the shortest time for which an engine fails its tests before its group restarts
 #   canary_interval: 10s     # how often a test request checks the answers of each group; or off
 #   backoff_initial: 5s      # the pause before the first restart; each further failure doubles it
 #   backoff_limit: 10m       # the longest pause before a restart

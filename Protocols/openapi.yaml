@@ -608,6 +608,7 @@ components:
             launch_gate: {type: [string, object]}
             preflight: {enum: ["off", check]}
             fallback_return: {enum: [auto, manual]}
+            random_weights: {type: boolean}
             timing: {type: object}
     Revisions:
       type: object

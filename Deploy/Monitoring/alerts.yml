@@ -11,6 +11,14 @@ groups:
           summary: Cluster {{ $labels.cluster }} answers no requests.
           description: Run `glm-agent status`. Its first line says why, and when the service is expected back.
 
+      - alert: GlmUnverified
+        expr: min by (cluster) (glm_agent_unverified and on (instance) glm_agent_quorum == 1) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Nothing shows that the answers of cluster {{ $labels.cluster }} are right.
+          description: Run `glm-agent why`. It shows what the test requests get, and what to do.
+
       - alert: GlmReduced
         expr: max by (cluster) (glm_agent_reduced{planned="false"} and on (instance) glm_agent_quorum == 1) == 1
         for: 10s

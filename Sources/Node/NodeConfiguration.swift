@@ -19,6 +19,8 @@ public struct NodeConfiguration: Sendable {
     public let nodes: [ConfiguredNode]
     /// Whether the node joins an existing cluster. It then sends nothing until a leader contacts it.
     public var joins = false
+    /// Whether a leader emits ``NodeAction/recordHealth(_:)``.
+    public var recordsHealth = false
     /// The deployment of this node's own configuration file. It counts only until one is agreed.
     @Indirect public private(set) var deployment: Deployment
     /// The path of that file.

@@ -121,6 +121,7 @@ public enum NodeAction: Sendable {
     case forget(ShardID)
     case probeMaster(InstanceID, ProbeTarget)
     case callCanary(CanaryCall)
+    case recordHealth(HealthRecord)
     /// Try to connect to these ports. `dialled` returns the result.
     case dial([Endpoint])
     case callRouter(ShardID, Endpoint, RouterCall)

@@ -62,10 +62,12 @@ public final class Agent {
             store = opened.store
             let keyFile = try KeyFile(of: own.node, configuration)
             for repair in opened.repairs { log(.warning, repair) }
-            let node = configuration.node(own.node, interface: interface, version: version)
+            let recording = environment["GLM_AGENT_RECORD_HEALTH"]
+            var node = configuration.node(own.node, interface: interface, version: version)
+            node.recordsHealth = recording != nil
             driver = NodeDriver(loop, node, restored: opened.state, disk: store.identity.disk)
             peers = PeerNetwork(driver, configuration, own: own, keyFile: keyFile)
-            engines = try EngineClients(driver)
+            engines = try EngineClients(driver, recordingTo: recording)
         } catch {
             throw AgentError(error)
         }
@@ -204,6 +206,7 @@ public final class Agent {
         case .probeMaster(let group, let target): engines.probeMaster(of: group, target)
         case .callCanary(let call):
             engines.send(call, routerKey: shards.apiKey(of: call.route.generator))
+        case .recordHealth(let record): engines.write(record)
         case .dial(let endpoints): engines.dial(endpoints)
         case .callRouter(let shard, let http, let call):
             engines.send(call, to: shard, at: http, apiKey: shards.apiKey(of: shard))

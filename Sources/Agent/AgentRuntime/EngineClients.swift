@@ -20,8 +20,15 @@ final class EngineClients {
     private let routers: RouterClient
     private let canary: CanaryClient
     private let metrics: MetricsWatch
+    private let prefixes: ModelPrefixes
+    private let files: FileQueue
+    /// Gets the input of the verdict while this node leads. It is nil after an error.
+    private var recording: OpenFile?
 
-    init(_ driver: NodeDriver) throws(UVError) {
+    init(_ driver: NodeDriver, recordingTo path: String?) throws(UVError) {
+        recording = if let path { try OpenFile(path, .append) } else { nil }
+        files = FileQueue(driver.loop)
+        prefixes = ModelPrefixes(driver.loop)
         self.driver = driver
         let http = try HTTPClient(driver.loop)
         probes = EngineProbe(http, timeLimit: driver.machine.configuration.supervision.probeLimit)
@@ -39,6 +46,7 @@ final class EngineClients {
 
     func close() {
         metrics.close()
+        prefixes.close()
         canary.close()
     }
 
@@ -47,6 +55,11 @@ final class EngineClients {
     func send(_ call: CanaryCall, routerKey: String?) {
         let machine = driver.machine
         var addresses = CanaryClient.Addresses()
+        guard let sender = machine.state.instance(call.route.sender.id),
+            let deployment = machine.state.deployment(ofRevision: sender.revision),
+            sender.nodes[0] == machine.configuration.local
+                || !isLoopbackOfOtherHost(sender.assignment.http)
+        else { return }
         for shard in call.route.engines {
             guard let instance = machine.state.instance(shard.id) else { return }
             addresses.http[shard] = instance.assignment.http
@@ -60,7 +73,25 @@ final class EngineClients {
                 addresses.http[call.route.generator] = address
             }
         }
-        canary.send(call, to: addresses) { [driver] in driver.give(.canaryAnswered($0)) }
+        let profile = deployment.profile
+        let tokenizer = profile.roles.first.flatMap {
+            profile.arguments(of: $0).named(["--tokenizer-path"])?.values.first
+        }
+        let directory = tokenizer.flatMap { $0.hasPrefix("/") ? $0 : nil } ?? deployment.modelPath
+        prefixes.prefix(in: directory) { [driver, canary] prefix in
+            addresses.prefix = prefix
+            canary.send(call, to: addresses) { driver.give(.canaryAnswered($0)) }
+        }
+    }
+
+    func write(_ record: HealthRecord) {
+        guard let file = recording else { return }
+        files.run({ () throws(UVError) in try file.write(Array((record.json.compact + "\n").utf8)) }
+        ) { [weak self] in
+            guard case .failure(let error) = $0 else { return }
+            self?.recording = nil
+            AgentLog()(.warning, "the recording of the health ends: \(error)")
+        }
     }
 
     /// A refused connection shows that the path works.
@@ -78,14 +109,16 @@ final class EngineClients {
         }
     }
 
-    /// Probes rank 0 on another node. A router may listen on the loopback address of its node. On this host, that
-    /// address could reach another router.
-    func probeMaster(of group: InstanceID, _ target: ProbeTarget) {
+    /// A shard of another node may listen on the loopback address there. On this host, that address could reach another server.
+    private func isLoopbackOfOtherHost(_ endpoint: Endpoint) -> Bool {
         let isLoopback = { (host: String) in host.hasPrefix("127.") || host == "::1" }
-        let machine = driver.machine
-        guard isLoopback(target.http.host),
-            !machine.members.contains(where: { isLoopback($0.address) })
-        else {
+        return isLoopback(endpoint.host)
+            && !driver.machine.members.contains { isLoopback($0.address) }
+    }
+
+    /// Probes rank 0 on another node.
+    func probeMaster(of group: InstanceID, _ target: ProbeTarget) {
+        guard isLoopbackOfOtherHost(target.http) else {
             return probe(target) { .masterProbed(group, $0) }
         }
         driver.loop.soon { [driver] in driver.give(.masterProbed(group, .refused)) }
@@ -110,6 +143,7 @@ final class EngineClients {
         case (.router, .liveness): ask(.routerLiveness, then: (.routerWorkers, target.http))
         case (_, .readiness): ask(.readiness, then: target.bootstrap.map { (.bootstrap, $0) })
         case (_, .liveness): ask(.liveness)
+        case (_, .ping): ask(.ping)
         }
     }
 }

@@ -152,13 +152,30 @@ final class ShardRunner {
     private func watchWork(of shard: ShardID, below root: Int32, _ known: LoadWork) {
         workTimers[shard] = driver.loop.after(Self.workInterval) { [weak self] in
             self?.queue.compute({ ProcessWork.ofTree(root) }) { processes in
-                guard let self, self.workTimers.removeValue(forKey: shard) != nil,
-                    self.driver.machine.state.instance(shard.id)?.hasServed != true
-                else { return }
+                guard let self, self.workTimers.removeValue(forKey: shard) != nil else { return }
+                if self.driver.machine.state.instance(shard.id)?.hasServed == true {
+                    return self.watchWork(of: shard, below: root, ServingWork(), after: .zero)
+                }
                 var work = known
                 let hasMoved = work.saw(processes, after: Self.workInterval)
                 self.watchWork(of: shard, below: root, work)
                 if hasMoved { self.driver.give(.shard(shard, .worked)) }
+            }
+        }
+    }
+
+    /// Reports the work of an engine that has served.
+    private func watchWork(
+        of shard: ShardID, below root: Int32, _ known: ServingWork, after time: Duration
+    ) {
+        guard shard.group.role?.isEngine == true else { return }
+        workTimers[shard] = driver.loop.after(time) { [weak self] in
+            self?.queue.compute({ ServingWork.observe(root) }) { observation in
+                guard let self, self.workTimers.removeValue(forKey: shard) != nil else { return }
+                var work = known
+                let hasWorked = work.saw(observation, after: time)
+                self.watchWork(of: shard, below: root, work, after: Self.workInterval)
+                if hasWorked { self.driver.give(.shard(shard, .worked)) }
             }
         }
     }

@@ -3,6 +3,7 @@
 import Base
 import HTTP
 import Node
+import Supervision
 
 extension ControlServer {
     /// The page may load only from the agent. With Trusted Types, the browser refuses to turn any text into HTML.
@@ -31,7 +32,10 @@ extension ControlServer {
     func readiness(_ exchange: Exchange) throws {
         let status = source.status(for: exchange.role)
         // Without a leader, the state of the engines is unknown. They still serve, so they must keep their traffic.
-        guard status.serving ?? !status.groups.isEmpty else {
+        // The tests may be wrong about a deployment that has never answered, so it keeps its traffic too.
+        let missing = status.allGroups.filter { $0.availability.serving == false }
+        let failsOnlyTests = !missing.isEmpty && missing.allSatisfy { $0.tests == .failing }
+        guard failsOnlyTests || status.serving ?? !status.groups.isEmpty else {
             let reason = exchange.caller.role >= .view ? status.reasons.first : nil
             throw Rejection(
                 .serviceUnavailable, reason ?? "the cluster does not serve",

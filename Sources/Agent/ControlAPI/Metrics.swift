@@ -35,6 +35,9 @@ struct Metrics {
         if let serving = status.serving {
             gauge("serving", "Whether a request is answered.", serving)
         }
+        gauge(
+            "unverified", "Whether nothing shows that the answers are right.",
+            status.unverified != nil)
         gauge("wanted", "Whether the deployment should run.", status.wanted == .running)
         gauge("paused", "Whether an operator has paused the repairs.", status.pause != nil)
         gauge("is_leader", "Whether this agent leads.", status.leader == status.node)

@@ -53,8 +53,15 @@ public struct ProblemsAnswer: Codable, Sendable {
             if group.role == .router, group.state == .degraded, lacksEngine {
                 problem.severity = .warning
             }
+            if group.tests == .failing {
+                problem.sentences += [
+                    "No test has ever been answered, so the tests restart nothing.",
+                    "What to do: run `glm-agent doctor`, and check the network between the groups. `glm-agent logs \(group.name)/0` shows the log.",
+                ]
+            }
             all.append(problem)
         }
+        all += status.groups.compactMap(Problem.ofTests)
         all += Problem.ofAgents(status.members) + status.members.compactMap(Problem.ofTaints)
         all += Problem.ofDies(status.members.filter { Problem.ofTaints($0) == nil })
         all += Problem.ofNotes(status.notes)
@@ -65,7 +72,7 @@ public struct ProblemsAnswer: Codable, Sendable {
 extension ClusterStatus {
     /// Whether a fallback still serves, while the wanted deployment is in force again.
     fileprivate var isEndingFallback: Bool {
-        service.cause == .fallback && serving == true && fallback == nil
+        service.cause == .fallback && takesRequests && fallback == nil
             && rollout?.isHalted == false
     }
 }
@@ -145,6 +152,24 @@ extension Problem {
             ]
         }
         return status.groups.isEmpty ? problem(.warning, "No group is planned") : []
+    }
+
+    fileprivate static func ofTests(_ group: ClusterStatus.Group) -> Problem? {
+        if let delay = group.delay, delay != .saturated {
+            return Problem(
+                severity: .warning, group: group.name, title: delay.text(of: [group.name]),
+                sentences: [
+                    "The engine may still work. It restarts if it gives no token for one load, and for at least five minutes."
+                ])
+        }
+        guard group.tests == .unverified, let why = group.unverified else { return nil }
+        return Problem(
+            severity: .error, group: group.name,
+            title: "The answers of \(group.name) are unverified",
+            sentences: [
+                "\(why).", "The agent restarts nothing for that.",
+                "What to do: \(TestReport.remedy).",
+            ])
     }
 
     /// Agents in the same state share one problem, so that the loss of a rack does not hide all other problems.

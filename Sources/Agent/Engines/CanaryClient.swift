@@ -10,11 +10,13 @@ public import Supervision
 
 /// Carries out the calls of the canary over HTTP.
 public final class CanaryClient {
-    /// Where the engines of a route listen.
+    /// Where the engines of a route listen, and what they expect.
     public struct Addresses {
         public var http: [ShardID: Endpoint] = [:]
         public var bootstrap: Endpoint?
         public var apiKey: String?
+        /// The special tokens with which the model expects every text to begin.
+        public var prefix = ""
 
         public init() {}
     }
@@ -23,6 +25,7 @@ public final class CanaryClient {
     private final class OpenRequest {
         let number: Int64
         var replies: [ShardID: CanaryAnswer.Reply] = [:]
+        var overloaded: Set<ShardID> = []
         var cancellations: [() -> Void] = []
         var onReply: () -> Void = {}
         var timers: [LoopTimer] = []
@@ -72,6 +75,7 @@ public final class CanaryClient {
             reachable.gather({ readSigns(of: $0, addresses, withOutput: isLate, completion: $1) }) {
                 for (engine, signs) in zip(reachable, $0) { answer[engine].signs = signs }
                 for engine in call.route.engines { answer[engine].reply = request.replies[engine] }
+                for engine in request.overloaded { answer[engine].isOverloaded = true }
                 self.keep(request, of: call.route)
                 completion(answer)
             }
@@ -110,11 +114,14 @@ public final class CanaryClient {
     private func begin(_ call: CanaryCall, _ addresses: Addresses) -> OpenRequest {
         let request = OpenRequest(call.request)
         open.updateValue(request, forKey: call.route)?.close()
-        var body = TestRequest(call, bootstrap: addresses.bootstrap)
+        var body = TestRequest(call, prefix: addresses.prefix, bootstrap: addresses.bootstrap)
         for engine in call.route.engines {
-            body.routedDpRank = engine == call.route.generator ? call.rank : nil
+            body.routedDpRank = engine == call.route.generator ? call.rank : call.prefillRank
             let cancel = ask(.generate, of: engine, addresses, body: body.json) {
                 request.replies[engine] = CanaryAnswer.Reply($0)
+                if case .success(let response) = $0, response.tellsOverload {
+                    request.overloaded.insert(engine)
+                }
                 request.onReply()
             }
             request.cancellations.append(cancel)
@@ -132,8 +139,10 @@ public final class CanaryClient {
                 (try? $0.get()).flatMap { $0.status == .ok ? $0.body : nil }
             }
             var signs = bodies[0].flatMap(EngineSigns.init(loads:))
-            if withOutput, let page = bodies[1] {
-                signs?.output = MetricsPage(page).output(isPrefill: engine.group.role == .prefill)
+            if withOutput, let page = bodies[1].map(MetricsPage.init) {
+                signs = signs ?? EngineSigns([])
+                signs?.output = page.output(isPrefill: engine.group.role == .prefill)
+                signs?.promptTokens = Int(truncatingIfNeeded: page.total(of: .promptTokens))
             }
             completion(signs)
         }
@@ -178,11 +187,14 @@ private struct TestRequest: Encodable {
         case routedDpRank
     }
 
-    init(_ call: CanaryCall, bootstrap: Endpoint?) {
-        text = TestQuestion.all[call.question].prompt
+    init(_ call: CanaryCall, prefix: String, bootstrap: Endpoint?) {
+        let question = TestQuestion.all[call.question]
+        text =
+            call.repetitions.map { prefix + question.prompt(repetitions: $0) } ?? question.prompt()
         (bootstrapHost, bootstrapPort) = (bootstrap?.host, bootstrap?.port)
         bootstrapRoom = bootstrap.map { _ in
-            Int64.random(in: 1..<1 << 52) << 10 | Int64(call.slot % 1024)
+            Int64.random(in: 1..<1 << 52) * Int64(CanaryCall.slotLimit)
+                + Int64(call.slot % CanaryCall.slotLimit)
         }
     }
 }
@@ -208,4 +220,12 @@ extension CanaryAnswer.Reply {
     }
 
     fileprivate var isError: Bool { if case .answered = self { false } else { true } }
+}
+
+extension HTTPResponse {
+    /// SGLang answers 503 if its queue is full. A request that has waited too long for the other engine gets 500.
+    fileprivate var tellsOverload: Bool {
+        [.serviceUnavailable, HTTPStatus(429)].contains(status)
+            || status == .internalServerError && bodyText.contains("timed out")
+    }
 }

@@ -14,6 +14,8 @@ public enum ProbeQuestion: Hashable, Sendable, CaseIterable {
     case readiness
     /// Whether an engine that has served still generates tokens.
     case liveness
+    /// Whether the HTTP server of an engine answers. Any status will do, because the probe has no API key.
+    case ping
     /// Whether the bootstrap server of a prefill group answers. It listens before the model is loaded. If it cannot
     /// bind its port, SGLang only logs that.
     case bootstrap
@@ -28,6 +30,7 @@ public enum ProbeQuestion: Hashable, Sendable, CaseIterable {
         switch self {
         case .readiness: .readiness
         case .liveness: .liveness
+        case .ping: .ping
         case .bootstrap: .bootstrap
         case .router, .routerWorkers: .routerReadiness
         case .routerLiveness: .routerLiveness
@@ -62,7 +65,8 @@ public final class EngineProbe {
                 ? .idle(text) : kind(text)
         }
         switch result {
-        case .success(let response) where response.status == .ok: return .answers
+        case .success(let response) where response.status == .ok || question == .ping:
+            return .answers
         case .success(let response):
             let isStarting = response.status == .serviceUnavailable
             return failure(isStarting ? ProbeResult.starting : ProbeResult.erring, text(response))

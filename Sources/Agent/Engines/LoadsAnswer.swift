@@ -18,13 +18,12 @@ private struct LoadsAnswer: Decodable {
 
     struct Queues: Decodable {
         let waiting: Int
-        /// Decode requests that have finished their handshake and wait for room in the cache.
-        let preallocReady: Int?
     }
 
     struct Transfers: Decodable {
         let prefillInflightQueueReqs: Int
-        let decodePreallocQueueReqs: Int?
+        let prefillBootstrapQueueReqs, decodePreallocQueueReqs, decodeTransferQueueReqs,
+            decodeRetractedQueueReqs: Int?
     }
 
     let loads: [Rank]
@@ -46,8 +45,14 @@ extension EngineSigns.Rank {
         self.init()
         (number, timestamp) = (load.dpRank ?? index, load.timestamp.map { whole($0 * 1000) })
         (running, limit) = (load.numRunningReqs, load.maxRunningRequests)
-        let awaitsRoom = load.queues.preallocReady ?? load.disaggregation?.decodePreallocQueueReqs
-        (queued, held) = (load.queues.waiting &+ (awaitsRoom ?? 0), load.numWaitingReqs)
+        let transfers = load.disaggregation
+        let awaitsPartner =
+            (transfers?.prefillBootstrapQueueReqs ?? 0) &+ (transfers?.decodeTransferQueueReqs ?? 0)
+        let awaitsRoom =
+            (transfers?.decodePreallocQueueReqs ?? 0) &+ (transfers?.decodeRetractedQueueReqs ?? 0)
+        // The total may include queues that this version of the agent does not know.
+        queued = max(load.numWaitingReqs &- awaitsPartner, load.queues.waiting &+ awaitsRoom)
+        held = queued &+ awaitsPartner
         sending = load.disaggregation?.prefillInflightQueueReqs ?? 0
         usedTokens = load.numUsedTokens
         prefill = load.totalPrefillUncachedTokens.map {

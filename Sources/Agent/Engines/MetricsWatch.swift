@@ -12,6 +12,8 @@ public final class MetricsWatch {
         var reading: ShardMetrics.Reading?
         var failures = ShardMetrics.Failures()
         var failedTransfers: [Int: UInt64]?
+        var output: Int?
+        var hasNewOutput = false
         /// The readings without a page. After each of them, the next address is tried.
         var misses = 0
     }
@@ -61,6 +63,7 @@ public final class MetricsWatch {
     private func take(_ result: Result<HTTPResponse, HTTPClientError>, of shard: ShardID) {
         guard var known = watched[shard] else { return }
         let isRouter = shard.group.role == .router
+        known.hasNewOutput = false
         switch result {
         case .success(let response) where response.status == .ok && isRouter:
             (known.reading, known.failures.errors) = (
@@ -70,6 +73,13 @@ public final class MetricsWatch {
         case .success(let response) where response.status == .ok:
             let page = MetricsPage(response.body)
             if shard.group.role != .prefill { Self.countFailures(on: page, &known) }
+            // SGLang 0.5 counts a first token also for a request whose transfer has failed.
+            let output =
+                shard.group.role == .decode
+                ? Int(truncatingIfNeeded: page.total(of: .tokenGaps))
+                : page.output(isPrefill: shard.group.role == .prefill)
+            known.hasNewOutput = output > known.output ?? output
+            known.output = output
             known.window.add(EngineMetrics(page), at: loop.now)
             known.reading = known.window.summary.map { .summary($0) }
         case .success(let response) where response.status == .notFound: known.reading = .off
@@ -93,7 +103,9 @@ public final class MetricsWatch {
         let current = watched.keys.sorted().compactMap { shard in
             watched[shard].flatMap { known in
                 known.reading.map {
-                    ShardMetrics(shard: shard, reading: $0, failures: known.failures)
+                    var metrics = ShardMetrics(shard: shard, reading: $0, failures: known.failures)
+                    metrics.hasNewOutput = known.hasNewOutput
+                    return metrics
                 }
             }
         }

@@ -18,7 +18,7 @@ public struct ProcessWork: Hashable, Sendable {
     /// A major fault waits for the storage, which reads ahead. Some network file systems show no other sign of `mmap`.
     private static let majorFaultBytes = 131_072.0
     /// The schedulers read the weights. Other processes read the files of all metrics for each scrape, even in a hang.
-    private static let scheduler = "sglang::schedul"
+    static let scheduler = "sglang::schedul"
     private static let otherReadWeight = 1.0 / 32
 
     init(name: String, ticks: UInt64, readBytes: UInt64, minorFaults: UInt64, majorFaults: UInt64) {
@@ -26,8 +26,10 @@ public struct ProcessWork: Hashable, Sendable {
             Double(readBytes) * (name == Self.scheduler ? 1 : Self.otherReadWeight) + Double(
                 minorFaults) * Self.pageBytes
             + Double(majorFaults) * Self.majorFaultBytes
-        compilerTicks = Self.compilers.contains(where: name.hasPrefix) ? ticks : 0
+        compilerTicks = Self.isCompiler(name) ? ticks : 0
     }
+
+    static func isCompiler(_ name: String) -> Bool { compilers.contains(where: name.hasPrefix) }
 
     /// `rchar` counts `read` on every file system. `read_bytes` also counts what the storage delivers for `mmap`.
     private init(_ process: ProcessEntry) {
@@ -41,8 +43,7 @@ public struct ProcessWork: Hashable, Sendable {
 
     /// The work of a process and of its descendants. This reads /proc, so it may block.
     public static func ofTree(_ root: Int32) -> [ProcessIdentity: ProcessWork] {
-        let table = ProcessTable()
-        let tree = table.entries.filter { $0.processID == root } + table.descendants(of: root)
+        let tree = ProcessTable().tree(of: root)
         return Dictionary(tree.map { ($0.identity, ProcessWork($0)) }) { first, _ in first }
     }
 }

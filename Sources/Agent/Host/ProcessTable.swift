@@ -20,6 +20,7 @@ public struct ProcessEntry: Hashable, Sendable {
     /// The page faults that the memory has served, and those that have waited for the storage.
     let minorFaults: UInt64
     let majorFaults: UInt64
+    let residentPages: UInt64
     /// The short name that the kernel shows.
     public let name: String
 
@@ -56,6 +57,7 @@ public struct ProcessEntry: Hashable, Sendable {
         threadCount = threads
         ticksUsed = user &+ system
         (minorFaults, majorFaults) = (UInt64(fields[7]) ?? 0, UInt64(fields[9]) ?? 0)
+        residentPages = fields.dropFirst(21).first.flatMap { UInt64($0) } ?? 0
         name = String(decoding: text[open + 1..<close], as: UTF8.self)
     }
 
@@ -104,6 +106,11 @@ public struct ProcessTable: Sendable {
     /// Reads the current processes.
     public init() {
         entries = Self.processIDs().compactMap { ProcessEntry(processID: $0) }
+    }
+
+    /// The process and its descendants.
+    func tree(of root: Int32) -> [ProcessEntry] {
+        entries.filter { $0.processID == root } + descendants(of: root)
     }
 
     /// All descendants of the process, parents first.

@@ -55,6 +55,8 @@ public struct FailureKind: Hashable, Sendable {
     public internal(set) var isSeenAlive = false
     /// Whether a request or a setting causes it in an engine that serves.
     public internal(set) var isOfSoftware = false
+    /// Whether a client that cancels its request causes the line too.
+    public internal(set) var followsCancel = false
     /// The log texts that identify this kind.
     var patterns: [String] = []
     /// The texts in frames that identify this feature.

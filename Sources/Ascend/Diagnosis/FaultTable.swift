@@ -70,7 +70,7 @@ extension FailureKind {
     private static let fields = [
         "title", "role", "survives", "alive", "raised", "waits", "announces", "like", "meaning",
         "remedy", "guess", "outlook", "host", "codes", "finds", "samples", "source", "variants",
-        "frames", "trends", "software",
+        "frames", "trends", "software", "cancels",
     ]
 
     fileprivate init?(_ id: String, _ reader: YAMLReader, after earlier: [FailureKind]) {
@@ -103,6 +103,7 @@ extension FailureKind {
         (isSeenAlive, needsException) = (flag("alive"), flag("raised"))
         (isWait, announces) = (flag("waits"), flag("announces"))
         isOfSoftware = flag("software")
+        followsCancel = flag("cancels")
         isGuess = model?.isGuess ?? flag("guess")
         hostFacts =
             model?.hostFacts ?? fields["host"]?.list(of: "facts")?.compactMap {

@@ -19,6 +19,7 @@
 #   waits     true if the rank has waited for others. A rank that is behind in its load is then named in its place
 #   announces true if the line stands above a traceback that the engine survives
 #   software  true if a request or a setting causes it in an engine that serves. Such a crash counts against no node
+#   cancels   true if a client that cancels its request causes the line too. It is no warning while the tests pass
 #   guess     true if the text has several meanings, or the meaning is inferred. Give each one, and what tells them apart
 #   outlook   whether another start can succeed. Set it only if the text has one meaning:
 #               mayHeal         the default
@@ -1674,6 +1675,7 @@ prefill-lost:
 decode-late:
   title: a request waited in vain for its decode group
   role: witness
+  cancels: true
   survives: true
   alive: true
   meaning: >-
@@ -1692,6 +1694,7 @@ decode-late:
 cache-transfer:
   title: the transfer of the KV cache of a request failed
   role: witness
+  cancels: true
   survives: true
   alive: true
   meaning: >-

@@ -1,6 +1,7 @@
 // What the verdicts of `Supervision` must know of the agreed state.
 
 public import Base
+import Planning
 import Profiles
 public import Supervision
 
@@ -10,10 +11,14 @@ extension ReplicatedState {
         timing.patience(forLoad: expectedLoad(of: group))
     }
 
+    var hasSpare: Bool { plan?.spares.isEmpty == false }
+
     /// The input of the `GroupMachine` of an instance.
     public func view(of instance: Instance, ranks: [RankView]) -> GroupView {
         var view = GroupView(ranks: ranks)
         view.hasServed = instance.hasServed || !instance.role.isEngine
+        view.takesTraffic = instance.takesTraffic
+        view.repeatsRestart = record(of: instance.name).series.failedTests > 0 && !hasSpare
         // The end of a store ends the engines that use it.
         let costliest = instance.role == .store ? Role.decode.group(0) : instance.name
         view.load = instance.role == .router ? nil : expectedLoad(of: costliest)
@@ -41,6 +46,8 @@ extension ReplicatedState {
         var engine = CanaryEngine(instance.shard(.master))
         engine.revision = instance.revision
         engine.rightAnswers = answers ?? []
+        engine.hasRandomWeights =
+            deployment(ofRevision: instance.revision)?.policy.hasRandomWeights ?? false
         engine.isTestable = answers != nil
         // A changed engine gets requests before its test if nothing else serves. It must pass all the same.
         let isUntried =

@@ -8,7 +8,8 @@ public import Profiles
 extension ShardMetrics: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
-            shard, reading, failures.errors, failures.aborted, failures.transfers, failures.ranks)
+            shard, reading, failures.errors, failures.aborted, failures.transfers, failures.ranks,
+            hasNewOutput)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -17,6 +18,7 @@ extension ShardMetrics: CBORRecord {
         (failures.errors, failures.aborted) = try (fields.next(), fields.next())
         (failures.transfers, failures.ranks) = try (fields.next(), fields.nextShortened())
         self.init(shard: shard, reading: reading, failures: failures)
+        if !fields.isAtEnd { hasNewOutput = try fields.next() }
     }
 }
 

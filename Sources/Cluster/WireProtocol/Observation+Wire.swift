@@ -144,7 +144,7 @@ extension GroupSummary: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
             group, condition, reason, gate, answers, launchAt, needsOperator, until, then,
-            generation
+            generation, tests
         )
     }
 
@@ -157,6 +157,7 @@ extension GroupSummary: CBORRecord {
         until = try fields.next()
         then = try fields.next()
         generation = try fields.next()
+        if !fields.isAtEnd { tests = try fields.next() }
     }
 }
 

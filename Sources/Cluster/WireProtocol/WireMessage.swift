@@ -211,6 +211,8 @@ public struct GroupSummary: Hashable, Sendable {
     public var until: WallTime?
     /// What becomes of the absent rank after that.
     public var then: Takeover?
+    /// Nil unless it is an engine that runs, and tests are on. A leader of 2.0.0 sends none.
+    public var tests: TestReport?
 
     public init(
         group: GroupName, condition: GroupCondition, reason: GroupReason? = nil,

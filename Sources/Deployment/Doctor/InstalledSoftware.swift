@@ -17,6 +17,8 @@ public struct InstalledSoftware: Codable, Hashable, Sendable {
 
     /// The version of MemFabric as Python prints it. Nil if no command needs it.
     public var memfabric: Fact<String>?
+    /// True if the last preflight has shown that `--enable-metrics` breaks `/v1/loads`. Only a launch asks for this.
+    public var breaksWithMetrics: Bool?
 
     public init(
         sglang: Fact<String>? = nil, router: Fact<[String]>? = nil, memfabric: Fact<String>? = nil
@@ -57,6 +59,19 @@ public struct InstalledSoftware: Codable, Hashable, Sendable {
         }
     }
 
+    /// What the agent cannot see before each version of SGLang. Source: the members of `/v1/loads` in each version.
+    fileprivate static let blindSpots = [
+        (
+            "0.5.17",
+            "a hung scheduler, a lost request and a stuck transfer are found only after five minutes"
+        ),
+        (
+            "0.5.17",
+            "a slow decode group and rejected draft tokens are not found, nor is a hung detokenizer under traffic"
+        ),
+        ("1.0.dev0", "a slow prefill group is not found"),
+    ]
+
     public var lacksRouter: Bool { router?.gap?.kind == .notInstalled }
 }
 
@@ -90,6 +105,12 @@ extension Checker {
                 report(
                     .unknown, node, doubt,
                     remedy: "if SGLang rejects an argument, correct it in `overrides`")
+            }
+            for (version, text) in InstalledSoftware.blindSpots {
+                guard let installed = software.version, let first = Version(version),
+                    installed < first
+                else { continue }
+                report(.info, node, "with SGLang \(installed), \(text)")
             }
             if software.lacksRouter {
                 report(

@@ -80,7 +80,8 @@ extension SoftwareFault.Step {
         case .metrics:
             (
                 .warning, "with --enable-metrics, this FastAPI makes some routes of SGLang fail",
-                "install fastapi below 0.137, or a newer SGLang"
+                "install fastapi below 0.137, or a newer SGLang. Until then, the engine starts without that flag unless "
+                    + "your own recipe has it, and failed transfers and lost answers are found later"
             )
         case .proxy:
             (

@@ -8,7 +8,7 @@ public import Supervision
 public import YAML
 import Profiles
 
-/// The settings `timing`, `launch_gate`, `preflight` and `fallback_return`.
+/// The settings `timing`, `launch_gate`, `preflight`, `fallback_return` and `random_weights`.
 public struct Policy: Hashable, Sendable {
     public var timing = Timing()
     public var launchGate = LaunchGateMode.check(accepting: [])
@@ -16,6 +16,8 @@ public struct Policy: Hashable, Sendable {
     public var hasPreflight = true
     /// Whether the leader ends a fallback by itself. Otherwise an operator must apply the wanted deployment.
     public var returnsFromFallback = true
+    /// Whether the model knows no answer to the tests. Its own first answers then count as right.
+    public var hasRandomWeights = false
 
     public init() {}
 }
@@ -32,7 +34,9 @@ public enum LaunchGateMode: Hashable, Sendable {
 // MARK: - Reading
 
 extension Policy {
-    public static let fields = ["launch_gate", "preflight", "timing", "fallback_return"]
+    public static let fields = [
+        "launch_gate", "preflight", "timing", "fallback_return", "random_weights",
+    ]
 
     /// Reads the settings. A wrong value is reported and gets its default. `nodes` are the names that an accepted
     /// finding may have; nil if they are not known.
@@ -41,6 +45,7 @@ extension Policy {
         if let reader = fields["launch_gate"] { launchGate = reader.launchGate(nodes) }
         hasPreflight = fields["preflight"]?.choice(of: ["off", "check"]) != "off"
         returnsFromFallback = fields["fallback_return"]?.choice(of: ["auto", "manual"]) != "manual"
+        hasRandomWeights = fields["random_weights"]?.boolean() ?? false
     }
 }
 
@@ -108,7 +113,7 @@ extension YAMLReader {
 
 extension Policy: Codable {
     /// All settings, including those that have their default value.
-    /// Only the default of `fallback_return` is left out, because an agent of 2.0.0 refuses that setting.
+    /// The defaults of `fallback_return` and `random_weights` are left out, because an agent of 2.0.0 refuses these settings.
     var settings: JSONValue {
         let durations = Timing.durations.map {
             JSONValue.Member($0.key, .string(timing[keyPath: $0.value].shortForm))
@@ -123,6 +128,7 @@ extension Policy: Codable {
             .init("timing", .object(durations + others)),
         ]
         if !returnsFromFallback { members.append(.init("fallback_return", .string("manual"))) }
+        if hasRandomWeights { members.append(.init("random_weights", .bool(true))) }
         return .object(members)
     }
 

@@ -42,7 +42,7 @@ public enum Flag {
 }
 
 extension [Argument] {
-    func named(_ names: [String]) -> Argument? { first { names.contains($0.flag) } }
+    public func named(_ names: [String]) -> Argument? { first { names.contains($0.flag) } }
 
     public func value(_ names: [String]) -> String? { named(names)?.values.first }
 

@@ -326,3 +326,12 @@ extension RoleProfile {
             && lists.allSatisfy { !$0.isEmpty && $0.allSatisfy((0...63).contains) }
     }
 }
+
+extension Profile {
+    public static let metricsFlag = "--enable-metrics"
+
+    /// Whether `metricsFlag` is our addition to the recipe of this role.
+    public func addsMetrics(to role: Role) -> Bool {
+        deviations.contains { $0.place == Deviation.Place(role, .argument, Self.metricsFlag) }
+    }
+}

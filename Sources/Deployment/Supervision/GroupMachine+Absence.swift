@@ -38,8 +38,8 @@ extension GroupMachine {
         let suspected = suspectedSince ?? now
         suspectedSince = suspected
         noteLoads(view, at: now)
-        // A test that passes says more than the probe of a busy engine.
-        if case .sound = view.health, mayBeBusy { masterAnswered = now }
+        // Another node sends the tests now, and they say more than the probe of a busy engine.
+        if view.health.overrulesProbe, mayBeBusy { masterAnswered = now }
         if let answered = masterAnswered, now - answered < policy.stableView {
             answers.probesMaster = asks(at: now)
             return answers
@@ -83,8 +83,7 @@ extension GroupMachine {
             view, for: lost, hasProbeFailed || !isHealthy ? .engineSilent : .probing, at: now)
     }
 
-    /// Whether only agents are gone, and the engine accepts connections. A busy engine fails its probes too, and nobody can
-    /// read its signs now.
+    /// Whether only agents are gone, and the engine accepts connections. A busy engine fails its probes too.
     private var mayBeBusy: Bool { doubtedSince == nil && isMasterLate }
 
     private var hasAnsweredSinceDoubt: Bool {
@@ -125,7 +124,7 @@ extension GroupMachine {
         let silent = max(since, masterAnswered ?? since)
         let gate =
             switch masterResult {
-            case _ where mayBeBusy: silent + max(view.load ?? .zero, policy.unresponsiveAfter * 5)
+            case _ where mayBeBusy: silent + policy.timing.patienceWithoutProof(forLoad: view.load)
             case .refused: silent + policy.stableView
             case .answers, .unreachable: silent + patience(view)
             case .starting, .failing, .erring, .idle:

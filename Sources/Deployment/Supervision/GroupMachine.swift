@@ -5,6 +5,7 @@
 
 public import Base
 import Diagnosis
+import Profiles
 
 /// What a leader remembers about one generation. A new leader starts without this memory and learns from reports.
 public struct GroupMachine: Hashable, Sendable {
@@ -28,6 +29,10 @@ public struct GroupMachine: Hashable, Sendable {
     private var silentUntil: Instant?
     /// Nil before the first decision.
     private var wasSilent: Bool?
+    /// Since when the tests have a finding.
+    private var failingSince: Instant?
+    /// Since when a rank reports that it is unresponsive.
+    private var unresponsiveSince: Instant?
     /// Since when an obstacle on its node keeps a rank from starting.
     private var obstructedSince: Instant?
     /// Since when the host of a rank is silent.
@@ -46,6 +51,7 @@ public struct GroupMachine: Hashable, Sendable {
     /// The leader's node was suspended for `pause`. This time does not count for any limit.
     public mutating func slept(for pause: Duration) {
         movedAt = movedAt.map { $0 + pause }
+        unresponsiveSince = unresponsiveSince.map { $0 + pause }
         suspectedSince = suspectedSince.map { $0 + pause }
         silentUntil = silentUntil.map { $0 + pause }
         doubtedSince = doubtedSince.map { $0 + pause }
@@ -56,10 +62,7 @@ public struct GroupMachine: Hashable, Sendable {
     /// The result of a probe that the leader's own node made.
     public mutating func masterProbed(_ result: ProbeResult, at now: Instant) {
         masterResult = result
-        switch result {
-        case .starting, .failing, .erring: isMasterLate = true
-        case .answers, .idle, .refused, .unreachable: isMasterLate = false
-        }
+        isMasterLate = result.isLate
         switch result {
         case .answers, .idle: (masterAnswered, hasProbeFailed) = (now, false)
         case .starting, .failing, .erring, .refused, .unreachable: hasProbeFailed = true
@@ -84,7 +87,16 @@ public struct GroupMachine: Hashable, Sendable {
         if let since = silentUntil, now >= since + wait { silentUntil = nil }
         if let silentUntil { decideAgain(at: silentUntil + wait) }
         var decision = decideByReports(view, at: now)
-        decision.awaitsNetwork = silentUntil != nil
+        failingSince = view.health.finding == nil ? nil : failingSince ?? now
+        // The nodes read their logs and save the stacks when they hear of a finding, and the end would be too late for that.
+        let isTold = now - (failingSince ?? now) >= min(.seconds(10), policy.unresponsiveAfter)
+        if decision.end == nil, isTold, let finding = view.health.finding,
+            var place = view.ranks.first?.place,
+            view.mustEndForTests(policy.timing, awaitsNetwork: silentUntil != nil)
+        {
+            if case .blocked(let blocked, _) = finding.evidence { place = blocked }
+            decision.end = EndCause(.canaryFailed(place, finding))
+        }
         return decision
     }
 
@@ -97,8 +109,10 @@ public struct GroupMachine: Hashable, Sendable {
             return decideFailed(view, absent: absent, at: now)
         }
         let view = view.withoutOverruledProbe
-        if let stuck = view.ranks.first(where: { $0.report?.state == .unresponsive }) {
-            guard silentUntil != nil, stuck.report?.reason?.failsProbes == true else {
+        let stuck = view.ranks.first { $0.report?.state == .unresponsive }
+        unresponsiveSince = stuck == nil ? nil : unresponsiveSince ?? now
+        if let stuck {
+            guard mayAnswerAgain(stuck, in: view, at: now) else {
                 return end(cause(ofHang: stuck, in: view, absent: absent, at: now))
             }
             if !absent.contains(where: { $0.isHostSilent(at: now) }) {
@@ -107,7 +121,11 @@ public struct GroupMachine: Hashable, Sendable {
         }
         guard absent.isEmpty else {
             let decision = decideAbsent(view, absent, at: now)
-            return decision.answers == .no ? decision : decideByTests(view) ?? decision
+            guard decision.answers != .no, var failing = decideByTests(view) else {
+                return decision
+            }
+            failing.probesMaster = decision.probesMaster
+            return failing
         }
         (suspectedSince, doubtedSince, hasProbeFailed) = (nil, nil, false)
         let master = view.ranks.first
@@ -122,6 +140,26 @@ public struct GroupMachine: Hashable, Sendable {
         }
         movedAt = nil
         return decideServing(view, master, at: now)
+    }
+
+    /// Whether to wait for a rank that has failed its probes for `unresponsiveAfter`. A late probe proves nothing, because
+    /// that of a busy engine is late too.
+    private mutating func mayAnswerAgain(_ stuck: RankView, in view: GroupView, at now: Instant)
+        -> Bool
+    {
+        guard let report = stuck.report, let probe = report.reason?.failedProbe else {
+            return false
+        }
+        if silentUntil != nil { return true }
+        guard view.hasServed, report.shard.group.role?.isEngine == true, probe.isLate,
+            view.ranks.blocked == nil
+        else {
+            return false
+        }
+        let wait = policy.timing.patienceWithoutProof(forLoad: view.load) - policy.unresponsiveAfter
+        let limit = (unresponsiveSince ?? now) + wait
+        if now < limit { decideAgain(at: limit) }
+        return now < limit
     }
 
     /// Decides while the group loads. The load continues while any rank makes progress, however long that takes.
@@ -167,7 +205,11 @@ public struct GroupMachine: Hashable, Sendable {
 
     /// Nil unless the group fails its tests.
     private mutating func decideByTests(_ view: GroupView) -> GroupDecision? {
-        guard let finding = view.health.finding else { return nil }
+        let finding: CanaryFinding
+        switch view.health {
+        case .failing(let found, _, _), .neverAnswered(let found): finding = found
+        case .unknown, .sound, .busy: return nil
+        }
         servingSince = nil
         var decision = GroupDecision(.degraded, .failsTests(finding, isEjected: false))
         decision.answers = finding.isSlow ? .yes : .no

@@ -14,6 +14,9 @@ public struct GroupView: Hashable, Sendable {
     public var load: Duration?
     /// Whether a group that it needs for an answer waits for a silent node.
     public var isPartnerSilent = false
+    public var takesTraffic = true
+    /// Whether failed tests have restarted the group before, and it has no other nodes to try.
+    public var repeatsRestart = false
     /// The ranks in order.
     public var ranks: [RankView]
 
@@ -21,7 +24,7 @@ public struct GroupView: Hashable, Sendable {
 
     /// The probe of a busy engine fails too. So it counts only if the test requests say nothing.
     var withoutOverruledProbe: GroupView {
-        guard health != .unknown, let report = ranks.first?.report,
+        guard health.overrulesProbe, let report = ranks.first?.report,
             report.shard.group.role != .router, report.reason?.failsProbes == true
         else { return self }
         var view = self
@@ -151,10 +154,20 @@ public struct GroupDecision: Hashable, Sendable {
     public var until: Instant?
     /// Whether the leader must probe the engine, because the agent of rank 0 cannot.
     public var probesMaster = false
-    /// Whether a node that is silent, or has just returned, may explain why the engine does not answer.
-    public var awaitsNetwork = false
 
     init(_ condition: GroupCondition, _ reason: GroupReason? = nil, probesMaster: Bool = false) {
         (self.condition, self.reason, self.probesMaster) = (condition, reason, probesMaster)
+    }
+
+    /// The decision as the rules read it. `view` is the one that was decided.
+    public func verdict(on view: GroupView, at now: Instant) -> HealthVerdict {
+        if let end { return .failed(end, at: nil) }
+        if let finding = view.health.finding { return .failing(finding) }
+        if case .neverAnswered = view.health { return .neverAnswered }
+        switch answers {
+        case .yes: return .serving(steadyFor: healthySince.map { now - $0 }, tests: view.health)
+        case .unknown: return .unknown
+        case .no: return .down
+        }
     }
 }

@@ -30,7 +30,7 @@ public enum ShardInput: Hashable, Sendable {
     case address(AddressState)
     /// The log shows loading progress.
     case progressed(LoadingProgress)
-    /// Its processes have read data, touched new memory or compiled.
+    /// Its processes have worked: see ``ShardReport/work``.
     case worked
     /// The generation of the shard has ended.
     case end
@@ -52,6 +52,14 @@ public enum ProbeResult: Codable, Hashable, Sendable {
     case unreachable(String)
     /// The process is healthy but cannot serve: a router without workers.
     case idle(String)
+
+    /// Whether the engine has accepted the probe, and has given no token in time.
+    var isLate: Bool {
+        switch self {
+        case .starting, .failing, .erring: true
+        case .answers, .idle, .refused, .unreachable: false
+        }
+    }
 }
 
 /// The kind of probe.
@@ -60,6 +68,8 @@ public enum ProbeKind: String, Hashable, Sendable {
     case readiness
     /// Whether the engine can still generate a token.
     case liveness
+    /// Whether the HTTP server of the engine answers. It generates nothing.
+    case ping
 }
 
 /// An action that the agent must carry out for a shard.
@@ -139,7 +149,7 @@ public struct ShardMachine: Hashable, Sendable {
         handle(input, at: now, into: &actions)
         if report.state != before.state { report.since = wall }
         if report.state != .loading { report.progress = nil }
-        if report != before { actions.append(.changed) }
+        if report != before, input != .worked { actions.append(.changed) }
     }
 
     private mutating func handle(
@@ -170,7 +180,7 @@ public struct ShardMachine: Hashable, Sendable {
         case .progressed(let progress):
             report.progress = isWarmingUp ? progress.inWarmup : progress
             if progress.phase == .ready, loggedReadyAt == nil { loggedReadyAt = now }
-        case .worked: if report.state == .loading { report.work += 1 }
+        case .worked: if isRunning { report.work += 1 }
         case .end: end(into: &actions)
         case .tick: tick(at: now, into: &actions)
         }

@@ -41,10 +41,12 @@ public enum ShardReason: Codable, Hashable, Sendable {
     case stoppedByOther(ExitStatus)
 
     /// Whether an engine that should answer fails its probes. After a restart of its agent, only its log says that it should.
-    public var failsProbes: Bool {
+    public var failsProbes: Bool { failedProbe != nil }
+
+    var failedProbe: ProbeResult? {
         switch self {
-        case .probesFail, .servesOnlyInLog: true
-        default: false
+        case .probesFail(_, let result), .servesOnlyInLog(_, let result): result
+        default: nil
         }
     }
 

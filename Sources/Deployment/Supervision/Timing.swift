@@ -49,6 +49,11 @@ public struct Timing: Hashable, Sendable {
         max(stableView, (load ?? .zero) / 4)
     }
 
+    /// How long a group may give no token while it may still work. That is one load, and by default at least five minutes.
+    public func patienceWithoutProof(forLoad load: Duration?) -> Duration {
+        max(unresponsiveAfter * 5, load ?? .zero)
+    }
+
     /// How long the processes of an ended generation may stay. Rank 0 and the other ranks get `stopGrace` one after the other.
     public var exitLimit: Duration { max(unresponsiveAfter, stopGrace * 2 + .seconds(20)) }
 

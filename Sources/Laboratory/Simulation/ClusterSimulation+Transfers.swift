@@ -167,7 +167,7 @@ extension ClusterSimulation {
         guard live.count == route.engines.count else {
             return later(.canaryAnswered(answer), index, after: call.wait)
         }
-        var reply = CanaryAnswer.Reply.answered(TestQuestion.all[call.question].prompt)
+        var reply = CanaryAnswer.Reply.answered(TestQuestion.all[call.question].prompt())
         if live.count == 2, transfers(live[0], live[1]) {
             meet(live[0], live[1])
         } else if live.count == 2 {

@@ -13,13 +13,15 @@ struct CanaryReconciler: Sendable {
     private(set) var canary = Canary()
     private(set) var verdicts = Verdicts()
     private(set) var notes: [NodeNote] = []
-    /// By revision and role. A profile needs long to tell them.
-    private var shapes: [UInt64: [Role: Passes]] = [:]
-
-    private typealias Passes = (chunkTokens: Int, pipelineStages: Int)
+    /// By revision. A profile needs long to tell them.
+    private var shapes: [UInt64: PassShape] = [:]
 
     /// Without `--chunked-prefill-size`, a pass may have the whole context.
     private static let contextTokens = 200_000
+    private static let contextFlags = [
+        "--enable-prefill-cp", "--enable-prefill-context-parallel",
+        "--enable-nsa-prefill-context-parallel", "--enable-dsa-prefill-context-parallel",
+    ]
 
     mutating func reconcile(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
         guard let interval = cluster.timing.canaryInterval else { return self = Self() }
@@ -43,14 +45,25 @@ struct CanaryReconciler: Sendable {
     mutating func answered(
         _ answer: CanaryAnswer, by node: NodeID, _ cluster: ClusterKnowledge, steps: inout StepQueue
     ) {
-        guard cluster.state.instance(answer.call.route.sender.id)?.nodes.first == node,
-            let call = canary.answered(answer, at: cluster.now, wall: cluster.wall)
-        else { return }
+        guard sender(of: answer.call.route, cluster) == node else { return }
+        if cluster.configuration.recordsHealth {
+            steps.act(.recordHealth(canary.record(answer, at: cluster.now, wall: cluster.wall)))
+        }
+        guard let call = canary.answered(answer, at: cluster.now, wall: cluster.wall) else {
+            return
+        }
         send(call, cluster, &steps)
     }
 
+    /// The agent of rank 0 sends the tests. While it is away, that of another rank does, or else the leader.
+    private func sender(of route: CanaryRoute, _ cluster: ClusterKnowledge) -> NodeID? {
+        guard let instance = cluster.state.instance(route.sender.id) else { return nil }
+        if route.isEntry { return instance.nodes.first }
+        return instance.nodes.first { cluster.absentSince($0) == nil } ?? cluster.local
+    }
+
     private func send(_ call: CanaryCall, _ cluster: ClusterKnowledge, _ steps: inout StepQueue) {
-        guard let node = cluster.state.instance(call.route.sender.id)?.nodes.first else { return }
+        guard let node = sender(of: call.route, cluster) else { return }
         steps.act(
             node == cluster.local
                 ? .callCanary(call) : .send(WireMessage.test(call).frame, to: node))
@@ -67,11 +80,17 @@ struct CanaryReconciler: Sendable {
             instance.role.isEngine || instance.isCurrent && master?.isHealthy ?? false
         else { return nil }
         var engine = state.canaryEngine(of: instance)
-        (engine.chunkTokens, engine.pipelineStages) = passes(of: instance, state)
+        engine.shape = shape(of: instance, state)
         engine.blocked = group.blockage
         engine.failsProbe = master?.reason?.failsProbes ?? false
-        engine.failingRanks = instance.nodes.flatMap { reader.reports[$0]?.metrics ?? [] }
-            .filter { $0.shard.id == instance.id }.flatMap(\.failures.ranks)
+        let present = group.ranks.filter { $0.absentSince == nil }
+        let metrics = present.flatMap { reader.reports[$0.node]?.metrics ?? [] }.filter {
+            $0.shard.id == instance.id
+        }
+        engine.failingRanks = metrics.flatMap(\.failures.ranks)
+        engine.answersUsers = metrics.contains { $0.shard.rank == .master && $0.hasNewOutput }
+        let work = present.compactMap(\.report?.work)
+        engine.processWork = work.count == group.ranks.count ? work.reduce(0, &+) : nil
         if case .ejected(let finding) = instance.stage, let rank = finding.rank,
             finding.route.last == instance.name
         {
@@ -80,15 +99,25 @@ struct CanaryReconciler: Sendable {
         return engine
     }
 
-    private mutating func passes(of instance: Instance, _ state: ReplicatedState) -> Passes {
-        if let known = shapes[instance.revision]?[instance.role] { return known }
+    /// A router and a decode group get the shape of the role that computes their prompts.
+    private mutating func shape(of instance: Instance, _ state: ReplicatedState) -> PassShape {
+        if let known = shapes[instance.revision] { return known }
         let profile = state.deployment(ofRevision: instance.revision)?.profile
-        let arguments = profile?.role(instance.role).flatMap { profile?.arguments(of: $0) } ?? []
+        let arguments = profile?.roles.first.flatMap { profile?.arguments(of: $0) } ?? []
         let chunk = arguments.number(["--chunked-prefill-size"]) ?? 0
-        let stages = arguments.number(["--pp-size", "--pipeline-parallel-size"]) ?? 1
-        let passes = (chunk > 0 ? chunk : Self.contextTokens, stages)
-        shapes[instance.revision, default: [:]][instance.role] = passes
-        return passes
+        var shape = PassShape()
+        shape.chunkTokens = chunk > 0 ? chunk : Self.contextTokens
+        shape.pipelineStages = arguments.number(["--pp-size", "--pipeline-parallel-size"]) ?? 1
+        shape.pageTokens = arguments.number(["--page-size"]) ?? shape.pageTokens
+        // Without a size of its own, context parallelism takes at most all tensor ranks.
+        let splitsPrompts = arguments.named(Self.contextFlags) != nil
+        let tensorRanks =
+            splitsPrompts ? arguments.number(["--tp-size", "--tensor-parallel-size", "--tp"]) : nil
+        shape.contextRanks =
+            arguments.number(["--attn-cp-size", "--attention-context-parallel-size"]) ?? tensorRanks
+            ?? 1
+        shapes[instance.revision] = shape
+        return shape
     }
 
     private func warnings(_ cluster: ClusterKnowledge) -> [CanaryWarning] {
@@ -99,12 +128,6 @@ struct CanaryReconciler: Sendable {
                     $0.shard.id == instance.id && $0.reading == .off
                 } ?? false
         }
-        // A published profile runs a trained model. Others may have random weights, for a trial.
-        let answers = state.revisions.last?.rightAnswers ?? []
-        let isIgnorant =
-            state.deployment?.profile.published != nil && answers.contains { !$0.isEmpty }
-            && !zip(answers, TestQuestion.all).contains { $0 == $1.knownAnswer }
-        return (unmeasured.isEmpty ? [] : [.noMetrics(unmeasured.prefix(8).map(\.name))])
-            + (isIgnorant ? [.unknownAnswers(areStable: true)] : [])
+        return unmeasured.isEmpty ? [] : [.noMetrics(unmeasured.prefix(8).map(\.name))]
     }
 }

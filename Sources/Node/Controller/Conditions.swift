@@ -38,6 +38,7 @@ struct Conditions: Sendable {
         for instance in state.instances {
             guard let judgement = observer.judgements[instance.id] else { continue }
             var summary = summary(of: instance, judgement, gates, cluster)
+            summary.tests = observer.tests[instance.id]
             if case .nodeAbsent = judgement.reason {
                 summary.then = decision.takeovers[instance.name]
             }

@@ -14,6 +14,9 @@ struct Observer: Sendable {
     private(set) var machines: [InstanceID: GroupMachine] = [:]
     /// The last judgement of each running instance.
     private(set) var judgements: [InstanceID: GroupDecision] = [:]
+    private var verdicts: [InstanceID: HealthVerdict] = [:]
+    /// What the tests say about each running engine.
+    private(set) var tests: [InstanceID: TestReport] = [:]
     /// Since when the planned nodes of a group are free of this generation and all earlier ones.
     private var goneSince: [InstanceID: Instant] = [:]
     /// Since when a better diagnosis is known for the failure of this generation.
@@ -42,12 +45,7 @@ struct Observer: Sendable {
         seen.lingering = timeLingering(cluster)
         seen.rightAnswers = canary.canary.rightAnswers
         for instance in cluster.state.instances where instance.isRunning || instance.isRetired {
-            var facts = reader.facts(of: instance, judged: judgements[instance.id])
-            facts.health = canary.verdicts[instance.shard(.master)]
-            facts.diagnosis = facts.health.finding.flatMap {
-                Diagnoses(cluster: cluster).diagnosis(of: instance, failing: $0)
-            }
-            seen.instances[instance.id] = facts
+            seen.instances[instance.id] = reader.facts(of: instance, judged: verdicts[instance.id])
         }
         let (gone, diagnosed) = (goneSince, diagnosedSince)
         (goneSince, diagnosedSince) = ([:], [:])
@@ -108,7 +106,10 @@ struct Observer: Sendable {
         steps: inout StepQueue
     ) {
         let known = machines
-        (machines, judgements) = ([:], [:])
+        machines = [:]
+        judgements = [:]
+        verdicts = [:]
+        tests = [:]
         for instance in reader.state.instances where instance.isRunning {
             var machine = known[instance.id] ?? GroupMachine(policy: reader.supervision)
             machine.policy = reader.supervision
@@ -119,9 +120,15 @@ struct Observer: Sendable {
             view.isPartnerSilent = reader.state.isPartnerSilent(of: instance, absences)
             let judgement = machine.decide(view, at: reader.now)
             (machines[instance.id], judgements[instance.id]) = (machine, judgement)
+            verdicts[instance.id] = judgement.verdict(on: view, at: reader.now)
+            if instance.role.isEngine, reader.timing.canaryInterval != nil {
+                tests[instance.id] = canary.verdicts.report(
+                    of: instance.shard(.master), hasPassed: instance.hasPassed)
+            }
             if judgement.probesMaster {
+                let kind: ProbeKind = tests[instance.id]?.overrulesProbe == true ? .ping : .liveness
                 steps.act(
-                    .probeMaster(instance.id, ProbeTarget(.liveness, of: instance.assignment)))
+                    .probeMaster(instance.id, ProbeTarget(kind, of: instance.assignment)))
             }
         }
     }
@@ -173,30 +180,37 @@ struct ReportReading: ClusterReader {
             })
     }
 
-    func facts(of instance: Instance, judged judgement: GroupDecision?) -> InstanceFacts {
+    func facts(of instance: Instance, judged verdict: HealthVerdict?) -> InstanceFacts {
         var facts = InstanceFacts()
-        guard let judgement else {
+        guard let verdict else {
             facts.isGone = isGone(instance)
             return facts
         }
-        facts.answers = judgement.answers(of: instance)
-        facts.awaitsNetwork = judgement.awaitsNetwork
-        facts.healthyFor = judgement.healthySince.map { now - $0 }
-        if let node = nodeWithOtherSoftware(instance) {
-            facts.failure = (EndCause(.softwareChanged(on: node)), nil)
-        } else if let end = judgement.end {
-            let diagnoses = Diagnoses(cluster: cluster)
-            let cause = diagnoses.diagnosed(end, instance)
-            facts.failure = (cause, diagnoses.failedAt(cause, instance))
-        }
+        facts.verdict = completed(verdict, of: instance)
         if instance.role == .router {
-            facts.workers = workers(of: instance, answers: facts.answers)
+            facts.workers = workers(of: instance, answers: facts.verdict.answers)
         }
         facts.holdsAwaitedPort = (reports[instance.nodes[0]]?.shards ?? []).contains {
             guard case .portInUse(let endpoint, _) = $0.reason else { return false }
             return $0.shard.group != instance.name && endpoint.port == instance.assignment.http.port
         }
         return facts
+    }
+
+    /// Adds what the logs and the agreed state say.
+    private func completed(_ verdict: HealthVerdict, of instance: Instance) -> HealthVerdict {
+        if let node = nodeWithOtherSoftware(instance) {
+            return .failed(EndCause(.softwareChanged(on: node)), at: nil)
+        }
+        if verdict == .unknown, !instance.hasServed { return .down }
+        guard case .failed(var cause, _) = verdict else { return verdict }
+        let diagnoses = Diagnoses(cluster: cluster)
+        if let finding = verdict.finding {
+            cause.diagnosis = diagnoses.diagnosis(of: instance, failing: finding)
+            return .failed(cause, at: finding.since)
+        }
+        cause = diagnoses.diagnosed(cause, instance)
+        return .failed(cause, at: diagnoses.failedAt(cause, instance))
     }
 
     /// A node that no longer has the software that the gate found. This is no failure. The next examination tells what has

@@ -23,7 +23,13 @@ struct ServiceReconciler: Sendable {
         nextDeadline = nil
         let (now, recorded) = (cluster.now, cluster.state.service.current)
         let judge = ServiceJudge(cluster.view) {
-            cluster.state.serves($0) { conditions[$0]?.answers ?? .unknown }
+            cluster.state.serves($0) { instance in
+                guard let summary = conditions[instance] else { return .unknown }
+                // The first start ends only with an answer.
+                let awaitsAnswer =
+                    recorded?.cause == .firstStart && summary.tests?.result == .pending
+                return awaitsAnswer && summary.answers == .yes ? .unknown : summary.answers
+            }
         }
         guard let service = judge.service else { return nil }
         let level = recorded?.level ?? .notServing

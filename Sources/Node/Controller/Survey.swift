@@ -74,7 +74,7 @@ struct Survey: Sendable {
                 return cluster.inventories[node].map { $0.time >= launch } ?? false
             }
             guard instance.isCurrent, instance.revision == state.revision,
-                seen[instance].answers == .yes, isSinceLaunch
+                seen[instance].verdict.answers == .yes, isSinceLaunch
             else { continue }
             seen.groups[instance.name]?.errorsWhileServing = findings.filter {
                 $0.effect == .blocks

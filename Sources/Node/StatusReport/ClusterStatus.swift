@@ -40,6 +40,10 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var ready: Bool
     /// Whether requests are answered, as far as is known, even if something else is wrong. Nil if this is not known.
     public var serving: Bool?
+    /// Why nothing shows that the answers are right, although all roles run. `serving` is nil then.
+    public var unverified: String?
+    /// Whether all roles run and nothing speaks against their answers, verified or not.
+    public var takesRequests: Bool { serving == true || unverified != nil }
     public var service = ServiceStatus()
     /// What the loss of one node would cost now. Empty while nothing serves, and while a group loads.
     public var lossCosts: [LossCost] = []
@@ -234,19 +238,21 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var lastRestart: RestartSummary?
         public var ranks: [Rank]
         /// Whether this generation has given its first right answer. Nil before it has loaded, and without tests.
-        public var tests: Tests?
+        public var tests: TestReport.Result?
+        /// Why its answers are not verified. Nil if they are, or if it does not answer.
+        public var unverified: String?
+        /// Why its test waits although nothing has failed.
+        public var delay: TestReport.Delay?
         /// Whether it was failing before the last change, so that the change does not wait for it.
         public var failedBeforeChange: Bool?
         /// What the leader does if the wait of the group lasts.
         public var nextStep: String?
 
-        public enum Tests: String, Codable, Sendable { case pending, passed, failing }
-
         enum CodingKeys: String, CodingKey {
             case name, role, generation, state, why, availability
             case master = "dist_init_master"
             case url, bootstrapPort, restarts, lastFailure, gate, repairs, lastRestart, ranks
-            case tests, failedBeforeChange, nextStep
+            case tests, unverified, delay, failedBeforeChange, nextStep
         }
     }
 

@@ -48,6 +48,9 @@ extension StatusReport {
         let shown = state.shownGroup(name)
         let ledger = state.restartLedger
         let restart = ledger.last(of: name)
+        let tests =
+            [.ready, .degraded].contains(condition)
+            ? summary(of: record)?.tests ?? latest.flatMap(agreedTests) : nil
         return ClusterStatus.Group(
             name: name.name, role: role,
             generation: record.generation.value, state: judgement.condition, why: judgement.why,
@@ -68,20 +71,17 @@ extension StatusReport {
             repairs: restart.map { _ in RepairSummary(ledger.tally(of: name)) },
             lastRestart: restart.map(RestartSummary.init),
             ranks: shown.map { rankStatus(of: $0, record, condition) } ?? [],
-            tests: latest.flatMap(tests), failedBeforeChange: record.failedBeforeChange,
+            tests: tests?.result,
+            unverified: answers == .yes && latest?.isPending == false
+                ? tests?.doubt(about: name.name) : nil, delay: tests?.delay,
+            failedBeforeChange: record.failedBeforeChange,
             nextStep: nextStep(of: record))
     }
 
-    private func tests(of instance: Instance) -> ClusterStatus.Group.Tests? {
-        guard instance.hasServed, instance.role.isEngine, timing.canaryInterval != nil else {
-            return nil
-        }
-        if instance.hasPassed { return .passed }
-        for case .canary(.neverPassed(let finding)) in view.leader.map({ notes(of: $0.node) }) ?? []
-        {
-            if finding.route.contains(instance.name) { return .failing }
-        }
-        return .pending
+    /// A leader of 2.0.0 sends no report about the tests.
+    private func agreedTests(of instance: Instance) -> TestReport? {
+        guard instance.role.isEngine, timing.canaryInterval != nil else { return nil }
+        return TestReport(instance.hasPassed ? .passed : .pending)
     }
 
     private func nextStep(of record: GroupRecord) -> String? {
@@ -155,7 +155,7 @@ extension StatusReport {
     /// The note of a node about errors in the log of a shard that serves.
     private func loggedError(of shard: ShardID, on node: NodeID) -> String? {
         notes(of: node).first {
-            if case .loggedError(shard, _, _, _, _) = $0 { true } else { false }
+            if case .loggedError(shard, _, _, _, _) = $0 { !mayComeFromClients($0) } else { false }
         }?
         .text(on: node)
     }

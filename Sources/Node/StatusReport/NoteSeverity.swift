@@ -1,5 +1,7 @@
 // How severe each note is. The switches list every case, so that the author of a new note must decide about it.
 
+import ClusterState
+import Diagnosis
 import Doctor
 import Base
 import Supervision
@@ -8,13 +10,29 @@ import WireProtocol
 extension StatusReport {
     /// The most severe notes come first. Those of one severity keep their order.
     var rankedNotes: [ClusterStatus.Note] {
-        let all = notes.map {
-            ClusterStatus.Note(
-                severity: $0.severity, nodes: $0.reporters.map(\.name), text: $0.text)
-        }
+        let all = notes.map { note in
+            var shown = ClusterStatus.Note(
+                severity: note.severity, nodes: note.reporters.map(\.name), text: note.text)
+            if case .reported(let reported, _) = note, mayComeFromClients(reported) {
+                shown.severity = .info
+                shown.text = Self.cancelledTransfersText
+            }
+            return shown
+        }.uniqued
         return ClusterStatus.Note.Severity.allCases.flatMap { severity in
             all.filter { $0.severity == severity }
         }
+    }
+
+    /// SGLang logs a failed transfer also when a client cancels. The tests show whether transfers work.
+    func mayComeFromClients(_ note: NodeNote) -> Bool {
+        guard case .loggedError(let shard, let kind, _, _, _) = note,
+            FailureKind.named(kind).followsCancel
+        else { return false }
+        let anyFails = leaderView.groups.contains {
+            if case .failsTests = $0.reason { true } else { false }
+        }
+        return !anyFails && leaderView[shard.group]?.tests?.result == .passed
     }
 }
 

@@ -18,6 +18,8 @@ enum NotReady: Hashable {
     case group(ClusterStatus.Group, isRoleDown: Bool)
     case router(ClusterStatus.Group, isOnlyRouter: Bool)
     case addressUnheld([AddressReport])
+    /// The text is ``ClusterStatus/Group/unverified``.
+    case unverified(String)
 }
 
 /// Why there is no plan, or no new one.
@@ -59,7 +61,17 @@ extension StatusReport {
         }
         // Groups that need an operator come first. Groups of the same urgency stay in the plan's order.
         reasons += (ofGroups + ofRouters).sorted { $0.urgency < $1.urgency }.map(\.reason)
-        return reasons + (isAddressUnheld ? [.addressUnheld(addressReports)] : [])
+        if isAddressUnheld { reasons.append(.addressUnheld(addressReports)) }
+        // A group cannot answer a test while its partners are missing.
+        let doubted = groups.filter { $0.tests == .unverified || reasons.isEmpty }
+        return reasons + doubted.compactMap(\.unverified).uniqued.map { .unverified($0) }
+    }
+
+    /// Why the answers of the cluster are not verified. Nil if each role has a group that serves without such a doubt.
+    func unverified(_ groups: [ClusterStatus.Group]) -> String? {
+        let roles = groups.filter { $0.availability.serving == true }.grouped(by: \.role).map(\.1)
+        let doubted = roles.filter { $0.allSatisfy { $0.unverified != nil } }.joined()
+        return (doubted.first { $0.tests == .unverified } ?? doubted.first)?.unverified
     }
 
     /// A group is not missing while its predecessor serves, unless its successor is in trouble.

@@ -49,7 +49,7 @@ extension StatusReport {
         return view.knownReports.flatMap(\.shards).contains { !$0.state.isOver } ? nil : false
     }
 
-    func serviceStatus(_ judge: ServiceJudge) -> ServiceStatus {
+    func serviceStatus(_ judge: ServiceJudge, _ groups: [ClusterStatus.Group]) -> ServiceStatus {
         let (service, record) = (view.agreed.isCaughtUp ? judge.service : nil, state.service)
         var status = ServiceStatus(
             level: service?.level, cause: service?.cause,
@@ -68,7 +68,7 @@ extension StatusReport {
             case .waits(let wait): status.waitsFor = wait
             }
         }
-        status.describe(at: wall)
+        status.describe(groups, at: wall)
         return status
     }
 
@@ -94,7 +94,7 @@ extension StatusReport {
     private func launch(of record: GroupRecord) -> Forecast {
         let summary = summary(of: record)
         guard state.isWanted(record.name), summary?.condition != .failed,
-            summary?.needsOperator != true
+            summary?.needsOperator != true, summary?.tests?.result != .failing
         else { return .waits(.operator) }
         guard let planned = state.plan?.group(record.name) else {
             return .waits(state.borrower(from: record.name) == nil ? .nodes : .change)

@@ -13,6 +13,8 @@ extension StatusReport {
         groups.reports = groups.reports.map(\.withoutEngineText)
         for index in groups.groups.indices {
             groups.groups[index].reason = groups.groups[index].reason?.withoutEngineText
+            let symptom = groups.groups[index].tests?.symptom
+            groups.groups[index].tests?.symptom = symptom?.withoutEngineText
         }
         var report = self
         report.ownReport = ownReport.withoutEngineText

@@ -43,6 +43,8 @@ struct StatusReport: NodePart {
             Answer(published: all.first { $0.name == name.name }?.availability.serving)
         }
 
+        let answers = serving(judge)
+        let unverified = answers == true ? unverified(engines) : nil
         return ClusterStatus(
             node: local.name, cluster: configuration.cluster,
             version: configuration.version, page: agent.page, term: consensus.term.value,
@@ -53,7 +55,8 @@ struct StatusReport: NodePart {
             endpoint: state.deployment?.endpoint?.address.map { "http://\($0)" },
             wanted: state.isWanted ? .running : .stopped,
             members: memberStatus, groups: engines, routers: routers,
-            ready: reasons.isEmpty, serving: serving(judge), service: serviceStatus(judge),
+            ready: reasons.isEmpty, serving: unverified == nil ? answers : nil,
+            unverified: unverified, service: serviceStatus(judge, engines),
             lossCosts: leaderView.lossCosts, reasons: reasons.map(\.text),
             notes: rankedNotes, rollout: rollout.map { ClusterStatus.Rollout($0) },
             undone: undone, maintenance: state.maintenance.map { .init($0) }, pause: pause,

@@ -162,3 +162,8 @@ extension ConnectionProblem {
         }
     }
 }
+
+extension StatusReport {
+    static let cancelledTransfersText =
+        "some requests have ended during their transfer, as they do when clients cancel; the test requests pass"
+}

@@ -2,10 +2,11 @@
 
 import Base
 import ClusterState
+import Supervision
 
 extension ServiceStatus {
     /// Fills in the sentences.
-    mutating func describe(at now: WallTime) {
+    mutating func describe(_ groups: [ClusterStatus.Group], at now: WallTime) {
         let age = since.map { " for \(shortDuration(now - $0))" } ?? ""
         summary =
             switch level {
@@ -16,6 +17,12 @@ extension ServiceStatus {
             case .notServing:
                 "\(capacity.outageText)\(age)\(cause.clause); \(outlook("service", at: now))"
             }
+        if let failing = groups.first(where: { $0.tests == .failing }) {
+            summary += "; no test request through \(failing.name) has ever been answered"
+        }
+        for case (let delay?, let alike) in groups.grouped(by: \.delay) where level != nil {
+            summary += "; \(delay.text(of: alike.map(\.name)))"
+        }
         let (unplanned, planned) = (downtimes(planned: false), downtimes(planned: true))
         history = [
             "\(unplanned.isEmpty ? "none unplanned" : unplanned) in \(ServiceRecord.days) days",

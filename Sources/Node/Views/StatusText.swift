@@ -13,6 +13,7 @@ extension NotReady {
         switch self {
         case .connection(let problem): problem.text
         case .outside(let outside): outside.text
+        case .unverified(let why): why
         case .noLeader(let why):
             "\(why.lacksQuorum ? "no quorum" : "no leader"): \(why.text); "
                 + "engines continue to run, and nothing is restarted"

@@ -60,6 +60,13 @@ extension Worker {
                 profile: profile, modelPath: deployment.modelPath, group: group, rank: shard.rank,
                 interface: configuration.interface, sglang: software.dialect,
                 workers: state.instance(shard.id)?.workers ?? [])
+            if software.breaksWithMetrics == true, profile.addsMetrics(to: group.role) {
+                spec.argv.removeAll { $0 == Profile.metricsFlag }
+                log(
+                    .warning,
+                    "\(shard) is launched without \(Profile.metricsFlag), which breaks the installed SGLang"
+                )
+            }
             if isRehearsal { spec.selectRehearsedVersion(of: profile) }
             if group.role == .router, let address = deployment.endpoint?.address {
                 spec.floatingAddress = address

@@ -7,6 +7,7 @@ import Consensus
 import Planning
 import Profiles
 import Supervision
+import WireProtocol
 
 extension Worker {
     /// The shards that the committed state wants on this node.
@@ -112,7 +113,10 @@ extension Worker {
         case .stop(let grace): actions.append(.stop(shard, grace: grace))
         case .probe(let kind):
             guard let group = launchedGroup(of: shard) else { return drive(shard, .unasked) }
-            actions.append(.probe(shard, ProbeTarget(kind, of: group)))
+            // A probe that generates costs a pass, and may advance the round robin of the users.
+            let tests = state.instance(shard.id).flatMap { summary(of: $0)?.tests }
+            let isTested = view.leader != nil && tests?.overrulesProbe == true
+            actions.append(.probe(shard, ProbeTarget(isTested ? .ping : kind, of: group)))
         case .changed: logChange(of: shard)
         }
     }

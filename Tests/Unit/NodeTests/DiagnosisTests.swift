@@ -171,7 +171,8 @@ import Testing
         }
         cluster.pass(.seconds(2))
         let time = finding("exception", cluster, on: index).time
-        let found = LogFinding(kind: "cache-transfer", line: "the transfer broke", time: time)
+        let found = LogFinding(
+            kind: "bootstrap-unreachable", line: "the transfer broke", time: time)
         cluster.simulation.give(.logFound(process.shard, [found]), to: index)
         cluster.pass(.seconds(2))
         #expect(try isNoted())
@@ -181,6 +182,21 @@ import Testing
         #expect(try cluster.group("prefill-0", by: 0).generation == 1)
         #expect(finding("exception", cluster, on: index).time.latest - time.latest < 120_000_000)
         #expect(try !isNoted())
+    }
+
+    @Test func `a failed transfer is no warning while the tests pass`() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 4)
+        cluster.settle()
+        let process = try #require(cluster.processes(of: "prefill-0").first)
+        let index = cluster.index(process.node)
+        cluster.pass(.seconds(2))
+        let time = finding("exception", cluster, on: index).time
+        let found = LogFinding(kind: "cache-transfer", line: "the transfer broke", time: time)
+        cluster.simulation.give(.logFound(process.shard, [found]), to: index)
+        cluster.pass(.seconds(2))
+        #expect(
+            try cluster.status(index).notes.filter { $0.text.contains("transfer") }.map(\.severity)
+                == [.info])
     }
 
     @Test func `findings of an older generation do not affect the newer one`() throws {

@@ -70,7 +70,10 @@ final class Preflights {
     ) {
         results.get(
             key(spec, engine), asking: { software.preflight(spec, engine, completion: $0) },
-            completion: completion)
+            completion: { [software] faults, age in
+                if let found = faults.value { software.note(found, of: spec, engine) }
+                completion(faults, age)
+            })
     }
 
     private func key(_ spec: LaunchSpec, _ engine: EngineKind) -> [AnyHashable] {

@@ -31,6 +31,8 @@ final class EngineSoftware {
     private let parsers: SlowAnswers<Fact<[Argument]>>
     /// What was last found for each Python of an engine.
     private var latest: [[AnyHashable]: InstalledSoftware] = [:]
+    /// What the last preflight has found for each Python of an engine.
+    private var faults: [[AnyHashable]: [SoftwareFault]] = [:]
 
     init(
         _ loop: Loop, _ configuration: AgentConfiguration, environment: [String: String],
@@ -204,6 +206,14 @@ final class EngineSoftware {
     }
 
     // MARK: - The preflight
+
+    func note(_ found: [SoftwareFault], of spec: LaunchSpec, _ engine: EngineKind) {
+        faults[key(spec, engine)] = found
+    }
+
+    func breaksWithMetrics(_ spec: LaunchSpec, _ engine: EngineKind) -> Bool? {
+        faults[key(spec, engine)]?.contains { $0.step == .metrics }
+    }
 
     /// Tries the command of an engine in the environment of its launch.
     func preflight(

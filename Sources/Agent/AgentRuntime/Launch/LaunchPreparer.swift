@@ -124,6 +124,10 @@ final class LaunchPreparer {
 
     private func findSoftware(_ request: LaunchRequest, end: @escaping (PreparationResult?) -> Void)
     {
-        software.find(for: request.spec, request.engine) { end(.ready($0)) }
+        software.find(for: request.spec, request.engine) { [software] in
+            var found = $0
+            found.breaksWithMetrics = software.breaksWithMetrics(request.spec, request.engine)
+            end(.ready(found))
+        }
     }
 }

@@ -95,6 +95,7 @@ function sentence(text) {
 // The head and the problems
 
 function verdict({ status, problems }, isOld) {
+  if (!isOld && status.unverified) return ["warning", "Unverified"];
   if (isOld || status.serving === null) return ["warning", "State unknown"];
   if (status.service.level === "reduced") return ["warning", "Serving, reduced"];
   if (status.serving && problems.length) return ["warning", "Serving, with problems"];

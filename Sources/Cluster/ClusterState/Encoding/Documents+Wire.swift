@@ -41,6 +41,7 @@ extension CanaryCall: WireDocument {
     public var validated: CanaryCall? {
         let isValid =
             TestQuestion.all.indices.contains(question) && slot >= 0
+            && repetitions.map(TestQuestion.repetitionRange.contains) != false
             && (Self.readingGap...Self.longestWait).contains(wait)
         return isValid ? self : nil
     }
@@ -48,6 +49,10 @@ extension CanaryCall: WireDocument {
 
 extension CanaryAnswer: WireDocument {
     public var validated: CanaryAnswer? { shortened }
+}
+
+extension TestReport: WireDocument {
+    public var validated: TestReport? { shortened }
 }
 
 extension Takeover: WireDocument {

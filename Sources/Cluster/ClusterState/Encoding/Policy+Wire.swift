@@ -9,7 +9,7 @@ public import Supervision
 
 extension Policy: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(timing, launchGate, hasPreflight, returnsFromFallback)
+        output.record(timing, launchGate, hasPreflight, returnsFromFallback, hasRandomWeights)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -18,6 +18,7 @@ extension Policy: CBORRecord {
         launchGate = try fields.next()
         hasPreflight = try fields.next()
         if !fields.isAtEnd { returnsFromFallback = try fields.next() }
+        if !fields.isAtEnd { hasRandomWeights = try fields.next() }
     }
 }
 

@@ -19,12 +19,12 @@ struct HealthRules: Rules {
 
     func recordProgress(_ next: inout ReplicatedState) {
         for instance in supervised where instance.isCurrent {
-            let facts = seen[instance]
+            let verdict = seen[instance].verdict
             if !instance.hasServed {
-                if facts.answers == .yes { next.loaded(instance.id, stamp) }
-            } else if case .sound = facts.health, instance.role.isEngine, !instance.hasPassed {
+                if verdict.answers == .yes { next.loaded(instance.id, stamp) }
+            } else if verdict.passesFor != nil, instance.role.isEngine, !instance.hasPassed {
                 next.update(instance.id) { $0.hasPassed = true }
-            } else if let healthy = facts.healthyFor, isOnProbation(instance),
+            } else if let healthy = verdict.steadyFor, isOnProbation(instance),
                 hasAnswered(instance),
                 situation.hasPassed(steadyTime(of: instance), healthy)
             {
@@ -77,7 +77,7 @@ struct HealthRules: Rules {
         // Only a test can bring the group back.
         guard hasTests else { return }
         for instance in supervised where instance.takesTraffic && instance.role.isEngine {
-            guard let finding = seen[instance].health.finding, hasSoundPeer(instance.name) else {
+            guard let finding = seen[instance].verdict.finding, hasSoundPeer(instance.name) else {
                 continue
             }
             if instance.isRetired, state.pause != nil { continue }
@@ -94,8 +94,10 @@ struct HealthRules: Rules {
                 Self.probation * (1 << min(instance.ejections, 8)), timing.settleAfter)
             var returns =
                 !hasTests
-                || !state.workers.contains { $0.role == instance.role && seen[$0].answers != .no }
-            if case .sound(let time) = seen[instance].health, time >= probation { returns = true }
+                || !state.workers.contains {
+                    $0.role == instance.role && seen[$0].verdict.answers != .no
+                }
+            if let time = seen[instance].verdict.passesFor, time >= probation { returns = true }
             if returns, state.workers.allSatisfy({ state.canPair(instance, $0) }) {
                 next.admit(instance.id, stamp)
             }
@@ -105,50 +107,22 @@ struct HealthRules: Rules {
     // MARK: - Ends
 
     func endFailed(_ next: inout ReplicatedState) {
-        let failed = supervised.filter { seen[$0].failure != nil || proof(against: $0) != nil }
-        for instance in failed.prefix(Self.failuresPerStep) {
-            if let (cause, time) = seen[instance].failure {
+        let failed = supervised.compactMap { instance -> (Instance, EndCause, WallTime?)? in
+            guard case .failed(let cause, let time) = seen[instance].verdict else { return nil }
+            return (instance, cause, time)
+        }
+        for (instance, cause, time) in failed.prefix(Self.failuresPerStep) {
+            guard case .canaryFailed(let place, let finding) = cause.reason else {
                 next.end(instance.id, cause, failedAt: time, stamp)
-            } else if let finding = proof(against: instance) {
-                var place = RankPlace(.master, on: instance.nodes[0])
-                if case .blocked(let blocked, _) = finding.evidence { place = blocked }
-                let diagnosis =
-                    seen[instance].diagnosis
-                    ?? FailureDiagnosis(.notServing, of: place, at: finding.since)
-                next.end(
-                    instance.id, EndCause(.canaryFailed(place, finding), diagnosis: diagnosis),
-                    failedAt: finding.since, stamp)
-                restartJointly(with: instance, finding, &next)
+                continue
             }
+            let diagnosis =
+                cause.diagnosis ?? FailureDiagnosis(.notServing, of: place, at: finding.since)
+            next.end(
+                instance.id, EndCause(cause.reason, diagnosis: diagnosis), failedAt: finding.since,
+                stamp)
+            restartJointly(with: instance, finding, &next)
         }
-    }
-
-    private var hasSpare: Bool { state.plan?.spares.isEmpty == false }
-
-    /// The failed tests of an instance, if they have lasted so long that waiting will not help.
-    private func proof(against instance: Instance) -> CanaryFinding? {
-        guard case .failing(let finding, let time) = seen[instance].health
-        else { return nil }
-        var limit = timing.unresponsiveAfter
-        if case .blocked(_, let processes) = finding.evidence, processes.areStopped { limit /= 2 }
-        // A wrong answer is proof. A missing one is silence.
-        if finding.symptom == .timeout || finding.evidence == .unreachable {
-            limit = max(limit, (state.expectedLoad(of: instance.name) ?? .zero) / 4)
-        }
-        // A path that seems blocked may open again. Another load on the same nodes would only delay that.
-        let hasRestarted = state.record(of: instance.name).series.failedTests > 0
-        if [.unexplained, .unreachable].contains(finding.evidence), hasRestarted, !hasSpare {
-            limit = max(limit, timing.unresponsiveAfter * 6)
-        }
-        // A silent node may explain the failures, and TCP needs time after its return.
-        if seen[instance].awaitsNetwork {
-            limit = max(limit, state.patience(of: instance.name)) * 3
-        }
-        // A slow group is ended only when it has long been without requests.
-        if finding.isSlow {
-            limit = instance.takesTraffic ? .forever : max(limit, timing.settleAfter)
-        }
-        return time >= limit ? finding : nil
     }
 
     /// If nothing serves and lone restarts did not help, the partners restart too. One that still loads has met no other
@@ -157,7 +131,7 @@ struct HealthRules: Rules {
         with failed: Instance, _ finding: CanaryFinding, _ next: inout ReplicatedState
     ) {
         // With a spare, the second restart is on another node.
-        let loneRestarts = hasSpare ? 2 : 1
+        let loneRestarts = state.hasSpare ? 2 : 1
         guard finding.mayLieInPair, next.record(of: failed.name).series.failedTests > loneRestarts,
             !next.instances.contains(where: { $0.role == failed.role && $0.takesTraffic })
         else { return }

@@ -80,16 +80,7 @@ public struct InstanceFacts: Sendable {
         case irrelevant
     }
 
-    public var answers = Answer.no
-    /// How long it has been healthy. Nil if it is not healthy now.
-    public var healthyFor: Duration?
-    /// Set if it cannot go on. The time is that of the failure, if it is known.
-    public var failure: (cause: EndCause, time: WallTime?)?
-    public var health = Health.unknown
-    /// Whether a node that is silent, or has just returned, may explain its failed tests.
-    public var awaitsNetwork = false
-    /// What its logs and processes say while it fails its tests.
-    public var diagnosis: FailureDiagnosis?
+    public var verdict = HealthVerdict.down
     public var workers = Workers.irrelevant
     /// Whether it listens on a port for which a rank of another group waits.
     public var holdsAwaitedPort = false

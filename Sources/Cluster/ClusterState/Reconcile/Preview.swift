@@ -170,12 +170,12 @@ private struct DryRun {
         let hasFixedWorkers = first.seen.instances.values.contains { $0.workers == .fixed }
         for instance in state.instances {
             var facts = InstanceFacts()
-            if answers(instance) { (facts.answers, facts.healthyFor) = (.yes, .forever) }
-            facts.health = loaded.contains(instance.id) ? .sound(for: .forever) : .unknown
+            let tests: Health = loaded.contains(instance.id) ? .sound(for: .forever) : .unknown
+            if answers(instance) { facts.verdict = .serving(steadyFor: .forever, tests: tests) }
             facts.workers = hasFixedWorkers ? .fixed : .irrelevant
             facts.isGone = true
             if let lost, let rank = instance.rank(on: lost), instance.isRunning {
-                facts.failure = (EndCause(.nodeLost(RankPlace(rank, on: lost))), nil)
+                facts.verdict = .failed(EndCause(.nodeLost(RankPlace(rank, on: lost))), at: nil)
             }
             seen.instances[instance.id] = facts
         }
@@ -202,7 +202,7 @@ private struct DryRun {
         guard first.state.instance(instance.id)?.hasServed ?? false else {
             return loaded.contains(instance.id)
         }
-        return first.seen.instances[instance.id]?.answers != .no
+        return first.seen.instances[instance.id]?.verdict.answers != .no
     }
 
     private var serving: [Instance] { state.instances.filter { $0.takesTraffic && answers($0) } }

@@ -35,7 +35,9 @@ struct Rollback: Rules {
     }
 
     private func isSteady(_ instance: Instance) -> Bool {
-        guard hasAnswered(instance), let time = seen[instance].healthyFor else { return false }
+        guard hasAnswered(instance), let time = seen[instance].verdict.steadyFor else {
+            return false
+        }
         return situation.hasPassed(timing.settleAfter, time)
     }
 

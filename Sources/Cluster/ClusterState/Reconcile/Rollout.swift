@@ -62,9 +62,9 @@ struct Rollout: Rules {
         guard instance.takesTraffic, instance.role != .store else { return true }
         switch replacement.reason {
         // One failed probe must not end a group that waits for its turn. An operator may end a group that hangs.
-        case .restarted where seen[instance].answers == .no,
-            .stopped where seen[instance].answers == .no,
-            .removed where seen[instance].answers == .no:
+        case .restarted where seen[instance].verdict.answers == .no,
+            .stopped where seen[instance].verdict.answers == .no,
+            .removed where seen[instance].verdict.answers == .no:
             return true
         case .preempted, .decodeRankLimit: return !state.isServing
         case .planChanged, .workersChanged: return false
@@ -200,12 +200,12 @@ struct Rollout: Rules {
     private func admit(_ next: inout ReplicatedState) {
         let workers = state.workers
         // While no request is answered, a test could only delay the service.
-        let isServing = workers.filter { seen[$0].answers != .no }.canServe
+        let isServing = workers.filter { seen[$0].verdict.answers != .no }.canServe
         // The routers of another layout could not use them.
         guard !isServing || state.formerLayout.isEmpty else { return }
         let ready = state.current.filter { new in
             guard new.stage == .testing, state.change(of: new) == nil else { return false }
-            if case .sound = seen[new].health { return true }
+            if seen[new].verdict.passesFor != nil { return true }
             return !isServing || !hasTests
         }
         let compatible = ready.filter { new in workers.allSatisfy { state.canPair(new, $0) } }
@@ -227,7 +227,7 @@ struct Rollout: Rules {
 
     /// Whether an instance answers, and all routers send requests to it.
     func isInUse(_ instance: Instance) -> Bool {
-        instance.takesTraffic && seen[instance].answers == .yes
+        instance.takesTraffic && seen[instance].verdict.answers == .yes
             && awaitedRouter(of: instance) == nil
     }
 
@@ -284,7 +284,8 @@ struct Rollout: Rules {
             situation.hasPassed(timing.obstacleLimit, absence.duration)
         else { return false }
         return state.current.contains {
-            $0.role == .router && seen.absences[$0.nodes[0]] == nil && seen[$0].answers == .yes
+            $0.role == .router && seen.absences[$0.nodes[0]] == nil
+                && seen[$0].verdict.answers == .yes
         }
     }
 

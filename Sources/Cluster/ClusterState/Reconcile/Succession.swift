@@ -43,7 +43,9 @@ struct Succession: Rules {
         let removed = removal(of: outdated, &held)
         // A new leader does not know yet which groups could take over the requests.
         guard removed.isEmpty,
-            !state.instances.contains(where: { $0.takesTraffic && seen[$0].answers == .unknown })
+            !state.instances.contains(where: {
+                $0.takesTraffic && seen[$0].verdict.answers == .unknown
+            })
         else { return removed }
         return replacement(of: outdated, &held)
     }
@@ -218,7 +220,7 @@ struct Succession: Rules {
                 == .failure
         else { return false }
         return !situation.hasPassed(
-            timing.returnHold, max(stamp.time - since, seen[instance].healthyFor ?? .zero))
+            timing.returnHold, max(stamp.time - since, seen[instance].verdict.steadyFor ?? .zero))
     }
 
     // MARK: - Where the successor loads
@@ -385,7 +387,9 @@ struct Succession: Rules {
     // MARK: - A load before the interruption
 
     private var answersRequests: Bool {
-        let answering = state.instances.filter { $0.takesTraffic && seen[$0].answers == .yes }
+        let answering = state.instances.filter {
+            $0.takesTraffic && seen[$0].verdict.answers == .yes
+        }
         return answering.canServe && answering.contains { $0.role == .router }
     }
 
@@ -398,7 +402,7 @@ struct Succession: Rules {
                 && state.awaitedStore(of: group) == nil
         }
         // Without a partner it has no test.
-        return new.isPending && (!new.hasServed || !new.hasPassed && seen[new].health != .unknown)
+        return new.isPending && (!new.hasServed || !new.hasPassed && seen[new].verdict.isTested)
     }
 
     /// The retirement that lets one group of a change load on spares. Nil if none fits there, or if one has had its turn.

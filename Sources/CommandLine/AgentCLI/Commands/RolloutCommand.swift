@@ -118,7 +118,7 @@ extension Invocation {
 
     /// A change that the launch gate has refused would otherwise go on, with its outage, when nobody expects it.
     private func takeBack(_ refused: Deployment, to before: Deployment) throws {
-        guard try control.deployment() == refused, try control.status().serving == true else {
+        guard try control.deployment() == refused, try control.status().takesRequests else {
             return
         }
         let back: PreviewAnswer = try control.post(

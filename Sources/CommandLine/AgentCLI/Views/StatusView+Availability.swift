@@ -16,6 +16,8 @@ extension StatusView {
                 (screen.styled("yes, reduced", .attention), summary)
             case true?: (screen.styled("yes", .good), summary)
             case false?: (screen.styled("no", .bad), summary.or("no group is planned"))
+            case nil where status.unverified != nil:
+                (screen.styled("unverified", .attention), status.unverified?.printable ?? "")
             case nil: (screen.styled("unknown", .attention), unknownRoles)
             }
         return detail.isEmpty ? word : "\(word) (\(detail))"

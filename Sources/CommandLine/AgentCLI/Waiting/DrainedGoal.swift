@@ -28,7 +28,7 @@ struct DrainedGoal: Goal {
         let obstacle = obstacles.count == progress.pending.count ? obstacles.first : nil
         progress.pending = nodes.compactMap { pending($0, status, obstacle) } + progress.pending
 
-        let serves = isForced || before.serving != true || status.serving == true
+        let serves = isForced || !before.takesRequests || status.takesRequests
         if progress.pending.isEmpty, !serves {
             progress.pending = [Pending(subject: "the router", state: "does not serve yet")]
         }

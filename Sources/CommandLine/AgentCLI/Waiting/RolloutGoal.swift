@@ -32,14 +32,10 @@ struct RolloutGoal: Goal {
         }
         var progress = ServingGoal(skipsStopped: true).progress(at: status)
         let failing = status.groups.filter {
-            $0.failedBeforeChange == true && $0.state != .ready && status.serving == true
+            $0.failedBeforeChange == true && $0.state != .ready && status.takesRequests
         }.map(\.name)
         progress.pending.removeAll { failing.contains($0.subject) }
         progress.addRollout(of: status)
-        if progress.pending.isEmpty, status.serving == true {
-            progress.pending = status.groups.filter { !failing.contains($0.name) }.compactMap(
-                firstAnswer)
-        }
         let awaited = status.allGroups.filter { group in
             isFirstStart
                 && group.gate.contains {
@@ -55,7 +51,7 @@ struct RolloutGoal: Goal {
             progress.pending.append(
                 Pending(
                     subject: "a repair", state: "waits for `glm-agent resume`",
-                    obstacle: status.serving == true ? nil : .passing(pause.text)))
+                    obstacle: status.takesRequests ? nil : .passing(pause.text)))
         }
         if status.wanted != .stopped {
             let stopped = status.allGroups.filter { $0.state == .stopped }.map(\.name)
@@ -70,17 +66,6 @@ struct RolloutGoal: Goal {
                 "done, except for what was failing before: \(failing.joined(separator: ", ")). See: glm-agent why"
         }
         return progress
-    }
-
-    /// Nil unless the group has yet to give a right answer.
-    private func firstAnswer(of group: ClusterStatus.Group) -> Pending? {
-        guard let tests = group.tests, tests != .passed else { return nil }
-        let why =
-            "\(group.name) runs, but gives no right answer to the test requests. `glm-agent status` shows what they get.\n"
-            + "  If they do not suit this engine, set `timing.canary_interval: off`."
-        return Pending(
-            subject: group.name, state: "waits for its first right answer",
-            obstacle: tests == .failing ? .passing(why) : nil)
     }
 
     func report(of status: ClusterStatus) -> (any Encodable)? {

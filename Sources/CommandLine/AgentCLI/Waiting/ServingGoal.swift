@@ -1,6 +1,7 @@
 // The goal of `glm-agent restart`, `start`, `apply` and `wait ready`: the groups serve.
 
 import Base
+import ClusterState
 import Node
 import Supervision
 
@@ -35,10 +36,16 @@ struct ServingGoal: Goal {
         let why = group.why.printable
         let isNew = ended.map { group.generation > $0 } ?? true
         switch group.state {
-        case .ready where isNew: return nil
+        case .ready where isNew: return firstAnswer(of: group, status)
         case .ready:
             return Pending(subject: name, state: "still to come" + (why.isEmpty ? "" : ", \(why)"))
-        case .degraded where isNew && group.availability.serving == true: return nil
+        case .degraded where isNew && group.availability.serving == true:
+            return firstAnswer(of: group, status)
+        case .degraded where isNew && group.tests == .failing && status.rollout == nil:
+            return Pending(
+                subject: name, state: "does not serve: \(why)",
+                obstacle: .passing(
+                    "\(name) has never answered: \(why)\n  `glm-agent why` shows what to do."))
         case .stopped:
             return skipsStopped ? nil : .stopped(name, start: "glm-agent start \(name)")
         case .failed:
@@ -68,6 +75,19 @@ struct ServingGoal: Goal {
             obstacle: group.availability.needsOperator
                 ? .lasting("\(name) waits \(why)\n  `glm-agent doctor` shows what to do.")
                 : missingNode(of: group, status))
+    }
+
+    /// Nil unless the group has yet to give a right answer. It cannot give one while another role has no group.
+    private func firstAnswer(of group: ClusterStatus.Group, _ status: ClusterStatus) -> Pending? {
+        let lacksPartner = status.service.capacity.contains { $0.role.isEngine && $0.serving == 0 }
+        guard let why = group.unverified?.printable, !lacksPartner else { return nil }
+        let isFinal = group.tests == .unverified && status.rollout == nil
+        return Pending(
+            subject: group.name, state: "waits for its first right answer",
+            obstacle: isFinal
+                ? .passing(
+                    "the answers are unverified: \(why)\n  What to do: \(TestReport.remedy).") : nil
+        )
     }
 
     /// The obstacle if the group waits for a node whose agent is gone and there is no spare.

@@ -131,6 +131,8 @@ public struct ShardMetrics: Hashable, Sendable {
     }
 
     public let shard: ShardID
+    /// Whether users have got tokens or answers between the last two readings.
+    public var hasNewOutput = false
     public let reading: Reading
     public let failures: Failures
 

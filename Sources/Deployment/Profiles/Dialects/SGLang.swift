@@ -63,7 +63,7 @@ public struct SGLang: Sendable {
 extension SGLang {
     /// An HTTP endpoint of an engine or a router.
     public enum Endpoint: String, CaseIterable, Sendable {
-        case readiness, liveness, bootstrap, queues, generate, metrics
+        case readiness, liveness, ping, bootstrap, queues, generate, metrics
         case routerReadiness = "router_readiness"
         case routerLiveness = "router_liveness"
         case routerWorkers = "router_workers"
@@ -76,6 +76,7 @@ extension SGLang {
     public enum Metric: String, CaseIterable, Sendable {
         case routerWorkerHealth = "router_worker_health"
         case routerResponses = "router_responses"
+        case promptTokens = "prompt_tokens"
         case running, queued, requests, retractions, aborted
         case failedTransfers = "failed_transfers"
         case awaitingRoom = "awaiting_room"

@@ -4,6 +4,7 @@
 endpoints:
   readiness: /health
   liveness: /health_generate
+  ping: /ping
   bootstrap: /route?prefill_dp_rank=-1&prefill_cp_rank=-1&target_tp_rank=-1&target_pp_rank=-1
   queues: /v1/loads
   generate: /generate
@@ -27,6 +28,7 @@ metrics:
   cache_usage: sglang:token_usage
   # Counters of the schedulers. They include health checks. A retraction takes a running request out of a full cache.
   decoded_tokens: sglang:realtime_tokens_total{mode="decode"}
+  prompt_tokens: sglang:realtime_tokens_total{mode="prefill_compute"}
   queue_seconds: sglang:queue_time_seconds_sum
   prefill_seconds: sglang:per_stage_req_latency_seconds_sum{stage="prefill_forward"}
   transfer_seconds: sglang:per_stage_req_latency_seconds_sum{stage="prefill_transfer_kv_cache"}

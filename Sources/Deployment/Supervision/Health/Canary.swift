@@ -10,25 +10,26 @@ public struct Canary: Hashable, Sendable {
     private static let shortPause = Duration.seconds(2)
     /// A failing request is replaced after this time, because it may be lost although the route works again.
     private static let failedAge = Duration.seconds(20)
+    /// A request that waits is replaced after the first time if no queue holds anything, and else after the second.
+    private static let lostAge = Duration.seconds(60)
     private static let longestAge = Duration.seconds(1800)
     /// An engine is tested with so many partners. Two show which side of a route is to blame.
     private static let partners = 2
-    /// An unknown answer counts as right after the model has given it so often in a row.
-    private static let repetitions = 3
-    private static let learningTurns = 4 * TestQuestion.all.count
+    /// How long the results and the readings of another route say something about this one.
+    private static let siblingMemory = Duration.seconds(40)
 
     private(set) var subjects: [ShardID: Subject] = [:]
     private(set) var tests: [CanaryRoute: RouteTest] = [:]
-    /// For each revision that has passed a test, the right answers that it has given.
-    public private(set) var rightAnswers: [UInt64: [TestQuestion.Gist]] = [:]
-    /// The last unknown answers to each question.
-    private var guesses: [UInt64: [Int: [TestQuestion.Gist]]] = [:]
+    private(set) var key = AnswerKey()
     /// Rises when a result may change a verdict.
     public private(set) var changes = 0
     /// Whether a prefill group that is not tested any more still finishes its requests.
     public var isPrefillDraining = false
 
     public init() {}
+
+    /// For each revision that has answered a test, the right answers that it has given.
+    public var rightAnswers: [UInt64: [TestQuestion.Gist]] { key.found }
 
     // MARK: - Routes
 
@@ -41,8 +42,8 @@ public struct Canary: Hashable, Sendable {
         for engine in engines {
             subjects[engine.shard] =
                 before[engine.shard]
-                ?? Subject(engine: engine, progress: EngineProgress(engine.role))
-            subjects[engine.shard]?.engine = engine
+                ?? Subject(engine)
+            subjects[engine.shard]?.update(to: engine, at: now)
             // The probation of an ejected group begins now, even if it has long passed its tests.
             guard engine.awaitsTest, before[engine.shard]?.engine.awaitsTest == false else {
                 continue
@@ -61,9 +62,7 @@ public struct Canary: Hashable, Sendable {
         if before.keys.contains(where: { subjects[$0] == nil && $0.group.role != .router }) {
             forgetTimeouts()
         }
-        let revisions = Set(engines.map(\.revision))
-        rightAnswers = rightAnswers.filter { revisions.contains($0.key) }
-        guesses = guesses.filter { revisions.contains($0.key) }
+        key.keep(revisions: Set(engines.map(\.revision)))
     }
 
     private static func routes(among engines: [CanaryEngine], _ canPair: (ShardID, ShardID) -> Bool)
@@ -110,14 +109,16 @@ public struct Canary: Hashable, Sendable {
     public mutating func calls(every interval: Duration, at now: Instant) -> [CanaryCall] {
         var calls: [CanaryCall] = []
         for route in tests.keys.sorted() {
-            guard var test = tests[route] else { continue }
+            guard var test = tests[route], let generator = subjects[route.generator] else {
+                continue
+            }
             if let open = test.request {
                 // The call or its answer may be lost.
                 guard now - open.calledAt > open.call.wait + .seconds(6) else { continue }
                 test.request?.calledAt = now
                 calls.append(open.call)
-            } else if test.turn == 0 || now - test.resultAt >= pause(of: route, test, interval) {
-                let question = question(for: route, turn: test.turn)
+            } else if isDue(route, test, every: interval, at: now) {
+                let question = key.question(for: generator.engine, turn: test.turn)
                 calls.append(test.begin(route, sides(of: route), question: question, at: now))
             }
             tests[route] = test
@@ -125,16 +126,34 @@ public struct Canary: Hashable, Sendable {
         return calls
     }
 
-    private func pause(of route: CanaryRoute, _ test: RouteTest, _ interval: Duration) -> Duration {
-        if test.askedSlot != nil { return .zero }
+    private func isDue(
+        _ route: CanaryRoute, _ test: RouteTest, every interval: Duration, at now: Instant
+    ) -> Bool {
         let engines = sides(of: route).map(\.engine)
+        let pause = now - test.resultAt
         let isInDoubt =
             test.outcome == .failed
-            || engines.contains {
-                $0.awaitsTest || $0.isStopped || $0.failsProbe || !$0.failingRanks.isEmpty
-            }
-        if test.outcome == .passed, isLearning(route, turn: test.turn) { return .zero }
-        return isInDoubt ? min(Self.shortPause, interval) : interval * (route.isEntry ? 3 : 1)
+            || engines.contains { $0.awaitsTest || $0.isStopped || $0.failsProbe }
+        // A router passes on no DP rank, so its test would advance the round robin of the users.
+        if route.isEntry, test.turn > 0, !isInDoubt, hasUsers(at: now) { return false }
+        if test.turn == 0 || test.askedSlot != nil { return true }
+        if test.outcome == .passed, let last = engines.last, key.isLearning(last, turn: test.turn) {
+            return true
+        }
+        if isInDoubt { return pause >= min(Self.shortPause, interval) }
+        guard pause >= interval * (route.isEntry ? 3 : 1) else { return false }
+        guard engines.allSatisfy({ $0.answersUsers && $0.failingRanks.isEmpty }) else {
+            return true
+        }
+        // The answers of users show the progress, so only the text needs a test. It costs most where it has to wait.
+        return now - test.waitsSince >= interval * (test.wait == nil ? 2 : 6)
+    }
+
+    private func hasUsers(at now: Instant) -> Bool {
+        subjects.values.contains {
+            $0.progress.hasUsers || $0.hasAnsweredUsers(within: .seconds(15), at: now)
+        }
+            || tests.contains { !$0.key.isEntry && $0.value.outcome == .busy }
     }
 
     // MARK: - Answers
@@ -157,8 +176,7 @@ public struct Canary: Hashable, Sendable {
         let before = test
         let isLate = !judgeReplies(answer, &test, at: now, wall: wall)
         if isLate { judgeDelay(answer, &test, at: now, wall: wall) }
-        let ageLimit = test.outcome == .busy ? Self.longestAge : Self.failedAge
-        if isLate, now - request.began < ageLimit {
+        if isLate, now - request.began < ageLimit(of: test, answer) {
             test.request?.call.wait = RouteTest.nextWait
             test.request?.calledAt = now
         } else {
@@ -177,34 +195,43 @@ public struct Canary: Hashable, Sendable {
         return test.request?.call
     }
 
+    private func ageLimit(of test: RouteTest, _ answer: CanaryAnswer) -> Duration {
+        guard test.outcome == .busy else { return Self.failedAge }
+        let isLost = sides(of: answer.call.route).contains { side in
+            let shown = answer[side.engine.shard]
+            guard shown.reply == nil, let ranks = shown.signs?.ranks, !ranks.isEmpty else {
+                return false
+            }
+            return side.progress.showsAllRequests
+                && ranks.allSatisfy { $0.held == 0 && $0.sending == 0 }
+        }
+        return isLost || test.isAnswerOverdue ? Self.lostAge : Self.longestAge
+    }
+
     /// - Returns: false if the request is still open.
     private mutating func judgeReplies(
         _ answer: CanaryAnswer, _ test: inout RouteTest, at now: Instant, wall: WallTime
     ) -> Bool {
         let route = answer.call.route
-        let since = test.request?.calledAt ?? now
+        if let wait = overload(answer, test, at: now) {
+            test.keepWaiting(wait, at: now)
+            return true
+        }
         for shard in route.engines {
+            func fail(_ text: String, _ evidence: CanaryFinding.Evidence?, isRefusal: Bool = false)
+            {
+                let failure = RouteTest.Failure(
+                    symptom: .error(shard.group, text), clue: evidence.map { .init(shard, $0) })
+                test.fail(failure, isRefusal: isRefusal, at: now, wall: wall)
+            }
             switch answer[shard].reply {
-            // SGLang fails a request that has waited for some minutes, also a user's.
-            case .failed
-            where test.outcome == .busy && now - (test.request?.began ?? now) >= .seconds(240):
-                test.excuse(at: now)
-            case .failed(let text):
-                // Each side reports a failed transfer. If only decode does, it has not reached prefill.
-                let clue = shard == route.prefill ? RouteTest.Clue(shard, .reportsError) : nil
-                test.fail(.error(shard.group, text), clue, since: since, at: now, wall: wall)
-            case .unreachable(let text):
-                test.fail(
-                    .error(shard.group, text), .init(shard, .unreachable), since: since, at: now,
-                    wall: wall)
-            case .refused
-            where subjects[shard]?.progress.signs?.hasQueue ?? false
-                && subjects[shard]?.progress.computes(within: .seconds(60), at: now) ?? false:
-                test.excuse(at: now)
+            // Each side reports a failed transfer. If only decode does, it has not reached prefill.
+            case .failed(let text): fail(text, shard == route.prefill ? .reportsError : nil)
+            case .unreachable(let text): fail(text, .unreachable)
             case .refused(let text):
-                test.fail(
-                    .error(shard.group, text), .init(shard, .reportsError), isRefusal: true,
-                    since: since, at: now, wall: wall)
+                fail(
+                    text, .reportsError,
+                    isRefusal: route.isEntry || answer[shard].isOverloaded != true)
             case .answered, nil: continue
             }
             return true
@@ -212,54 +239,162 @@ public struct Canary: Hashable, Sendable {
         guard case .answered(let text) = answer.generator.reply,
             route.prefill == nil || answer.prefill.reply != nil
         else { return false }
-        let (gist, right) = (TestQuestion.gist(of: text), answers(for: route)[answer.call.question])
-        let known = TestQuestion.all[answer.call.question].knownAnswer
-        if gist == known || !gist.isEmpty && (right.isEmpty || gist == right) {
-            test.pass(at: now)
-            learn(gist, answer.call, isRight: gist == known || gist == right)
-            return true
-        }
-        // Prefill computes the first token, and decode the others.
-        let expected = right.isEmpty ? known : right
-        let isFirstRight = gist.first?.hasPrefix(expected[0]) ?? false
-
-        test.fail(
-            .wrongText(text.shortened(to: 60), expected: expected),
-            .init(isFirstRight ? route.generator : route.sender, .computesWrongToken),
-            since: since, at: now, wall: wall)
+        judgeText(text, answer.call, &test, at: now, wall: wall)
         return true
     }
+
+    /// An engine that works may turn a test away, or give up on one that has waited. That is a wait, and no error.
+    private func overload(_ answer: CanaryAnswer, _ test: RouteTest, at now: Instant) -> RouteTest
+        .Wait?
+    {
+        let sides = sides(of: answer.call.route)
+        for side in sides where side.engine.failsProbe && side.processesWork(at: now) {
+            // An HTTP server that computes accepts no connections.
+            if case .unreachable = answer[side.engine.shard].reply {
+                return wait(for: side, .unclear, test, at: now)
+            }
+        }
+        guard let full = sides.first(where: { answer[$0.engine.shard].isOverloaded == true }) else {
+            return nil
+        }
+        guard case .refused = answer[full.engine.shard].reply, full.engine.role.isEngine else {
+            return test.wait?.delay == .saturated ? test.wait : nil
+        }
+        return wait(for: full, activity(of: [full], at: now), test, at: now)
+    }
+
+    private mutating func judgeText(
+        _ text: String, _ call: CanaryCall, _ test: inout RouteTest, at now: Instant, wall: WallTime
+    ) {
+        let route = call.route
+        guard let engine = subjects[route.generator]?.engine else { return }
+        let gist = TestQuestion.gist(of: text)
+        let right = key.answers(of: engine)[call.question]
+        if right.isEmpty || gist == right {
+            test.pass(at: now)
+            for shard in route.engines { subjects[shard]?.passes += 1 }
+            // A router may have chosen engines of another revision.
+            if !route.isEntry { key.learn(gist, question: call.question, from: engine) }
+            return
+        }
+        // Prefill computes the first token, and decode the others.
+        let isFirstRight = gist.first?.hasPrefix(right[0]) ?? false
+        let failure = RouteTest.Failure(
+            symptom: .wrongText(text.shortened(to: 60), expected: right),
+            clue: .init(isFirstRight ? route.generator : route.sender, .computesWrongToken))
+        test.fail(failure, at: now, wall: wall)
+    }
+
+    // MARK: - Late tests
 
     private mutating func judgeDelay(
         _ answer: CanaryAnswer, _ test: inout RouteTest, at now: Instant, wall: WallTime
     ) {
-        let prefillWorks =
-            isPrefillDraining
-            || subjects.values.contains { $0.engine.role == .prefill && $0.isOccupied(at: now) }
         let route = answer.call.route
-        let delay =
-            route.isEntry
-            ? areEnginesIdle(at: now) ? RouteTest.Delay.fault(nil) : .busy
-            : test.explainDelay(answer, sides(of: route), prefillWorks: prefillWorks, at: now)
-        guard case .fault(let clue) = delay else {
-            return test.excuse(
-                keepsErrors: subjects[route.generator]?.engine.failingRanks.isEmpty == false,
+        guard let generator = subjects[route.generator] else { return }
+        if route.isEntry {
+            if areEnginesIdle(at: now) {
+                return test.fail(.init(symptom: .timeout), at: now, wall: wall)
+            }
+            return test.keepWaiting(.init(engine: route.generator, delay: .saturated), at: now)
+        }
+        test.countSteps(answer)
+        let recently = now + (.zero - Self.siblingMemory)
+        let others = subjects.values.filter {
+            $0.engine.role == .prefill && $0.engine.shard != route.prefill
+        }
+        let sides = LateTest(
+            answer: answer, test: test, prefill: route.prefill.flatMap { subjects[$0] },
+            generator: generator,
+            overtaken: overtaken(
+                answer.call, since: max(test.waitsSince, min(test.request?.began ?? now, recently))),
+            otherPrefills: isPrefillDraining ? .advances : activity(of: others, at: now), now: now
+        ).sides
+        if sides.count == 2, sides[0].own != .advances { compare(&test) }
+        let isQueued = answer.generator.signs?[answer.call.rank]?.queued ?? 0 > 0
+        if let holder = sides.holder(isQueuedInDecode: isQueued),
+            let wait = wait(for: holder.subject, sides.activity, test, at: now)
+        {
+            return test.keepWaiting(
+                wait, endsErrors: wait.delay == .saturated && generator.engine.failingRanks.isEmpty,
                 at: now)
         }
-        var since = test.request?.calledAt ?? now
-        if let clue, clue.isDirect, let still = subjects[clue.engine]?.progress.stillSince {
-            since = min(since, still)
+        test.fail(
+            timeout(of: test, sides, isPair: route.prefill != nil, at: now), at: now, wall: wall)
+    }
+
+    /// Nil if the test has failed. An unclear wait is a failure when it has outlasted every pass.
+    private func wait(
+        for subject: Subject, _ activity: Activity, _ test: RouteTest, at now: Instant
+    ) -> RouteTest.Wait? {
+        switch activity {
+        case .stalled: return nil
+        case .advances: return .init(engine: subject.engine.shard, delay: .saturated)
+        case .unclear:
+            guard now - (test.quietSince ?? now) < EngineProgress.longestPass else { return nil }
+            return .init(
+                engine: subject.engine.shard,
+                delay: subject.processesWork(at: now) ? .processesWork : .unclear)
         }
-        test.fail(.timeout, clue, since: since, at: now, wall: wall)
+    }
+
+    private func timeout(
+        of test: RouteTest, _ sides: [LateTest.Side], isPair: Bool, at now: Instant
+    ) -> RouteTest.Failure {
+        var failure = RouteTest.Failure(
+            symptom: .timeout, clue: sides.suspect.map { .init($0.shard, $0.evidence) })
+        failure.isProof = sides.contains {
+            $0.activity == .stalled && $0.isConclusive
+                && $0.shard == failure.clue?.engine ?? $0.shard
+        }
+        failure.working = sides.first { $0.own == .advances }?.shard
+        if let subject = sides.suspect?.subject, failure.clue?.isDirect == true {
+            let idle = subject.processesWorkedAt.map { now - $0 }
+            failure.age = min(subject.progress.stillFor, idle ?? subject.progress.stillFor)
+        } else if isPair, sides.count == 1 {
+            failure.clue = .init(sides[0].shard, .otherAnswered)
+        }
+        if sides.activity == .unclear { failure.age = now - (test.quietSince ?? now) }
+        return failure
+    }
+
+    /// What the most active of these engines does. Their readings may be as old as their last tests.
+    private func activity(of engines: [Subject], at now: Instant) -> Activity {
+        let horizon = now + (.zero - Self.siblingMemory)
+        if engines.contains(where: { $0.engine.answersUsers || $0.advances(since: horizon) }) {
+            return .advances
+        }
+        return engines.contains { $0.processesWork(at: now) || $0.progress.isBlind }
+            ? .unclear : .stalled
+    }
+
+    /// The engines of a call through which a test of another route has passed that began after `time`.
+    private func overtaken(_ call: CanaryCall, since time: Instant) -> [ShardID] {
+        siblings(of: call.route).compactMap { other in
+            let passes = tests[other]?.passedAt ?? [:]
+            let sharesGenerator = other.generator == call.route.generator
+            guard let began = sharesGenerator ? passes[call.rank] : passes.values.max(),
+                began > time
+            else { return nil }
+            return sharesGenerator ? other.generator : other.prefill
+        }
+    }
+
+    /// Prefill is idle. A test of another prefill group on the same DP rank shows whether decode has no room for it.
+    private mutating func compare(_ test: inout RouteTest) {
+        guard let request = test.request, !request.isCompared else { return }
+        let route = request.call.route
+        let other = siblings(of: route).first {
+            $0.generator == route.generator && tests[$0]?.outcome == .passed
+        }
+        guard let other else { return }
+        tests[other]?.askedSlot = request.call.slot
+        test.request?.isCompared = true
     }
 
     /// Whether no request must wait in an engine.
     func areEnginesIdle(at now: Instant) -> Bool {
-        tests.allSatisfy { $0.key.isEntry || $0.value.outcome == .passed }
-            && subjects.values.allSatisfy {
-                !($0.progress.signs?.hasQueue ?? false)
-                    && !($0.engine.role == .prefill && $0.isOccupied(at: now))
-            }
+        !hasUsers(at: now) && tests.allSatisfy { $0.key.isEntry || $0.value.outcome == .passed }
     }
 
     /// Forgets the timeouts that the fault of another engine may have caused.
@@ -273,58 +408,24 @@ public struct Canary: Hashable, Sendable {
         }
     }
 
-    // MARK: - Right answers
+    // MARK: - Records
 
-    private func answers(for route: CanaryRoute) -> [TestQuestion.Gist] {
-        let engine = subjects[route.generator]?.engine
-        let lists = [
-            engine?.rightAnswers ?? [], engine.flatMap { rightAnswers[$0.revision] } ?? [],
-        ]
-        return TestQuestion.all.indices.map { question in
-            lists.compactMap { $0.dropFirst(question).first }.first { !$0.isEmpty } ?? []
+    /// The input of ``answered(_:at:wall:)``, for a later replay.
+    public func record(_ answer: CanaryAnswer, at now: Instant, wall: WallTime) -> HealthRecord {
+        HealthRecord(
+            milliseconds: now.nanoseconds / 1_000_000, wall: wall,
+            engines: subjects.values.map(\.engine).sorted { $0.shard < $1.shard },
+            isPrefillDraining: isPrefillDraining, answer: answer)
+    }
+
+    /// Takes a record as if this canary had made its call. So a recording stays valid when the rules change.
+    public mutating func replay(_ record: HealthRecord) {
+        let call = record.answer.call
+        isPrefillDraining = record.isPrefillDraining
+        watch(record.engines, canPair: { _, _ in true }, at: record.instant)
+        if tests[call.route]?.request?.call.request != call.request {
+            tests[call.route]?.open(call, at: .zero + .milliseconds(call.request))
         }
-    }
-
-    /// A trained model gets all questions. For another one, a single stable answer must do.
-    private func isLearning(_ route: CanaryRoute, turn: Int) -> Bool {
-        guard !route.isEntry, turn < Self.learningTurns else { return false }
-        let answers = answers(for: route)
-        return answers.allSatisfy(\.isEmpty)
-            || answers.contains([])
-                && zip(answers, TestQuestion.all).contains { $0 == $1.knownAnswer }
-    }
-
-    private func question(for route: CanaryRoute, turn: Int) -> Int {
-        let answers = answers(for: route)
-        let checked = answers.indices.filter { !answers[$0].isEmpty }
-        guard !checked.isEmpty else { return turn / (Self.repetitions + 1) % answers.count }
-        return isLearning(route, turn: turn) ? turn % answers.count : checked[turn % checked.count]
-    }
-
-    /// A model with random weights knows no answer. Its own answers count if they are always the same.
-    private mutating func learn(_ gist: TestQuestion.Gist, _ call: CanaryCall, isRight: Bool) {
-        guard let revision = subjects[call.route.generator]?.engine.revision else { return }
-        for shard in call.route.engines { subjects[shard]?.passes += 1 }
-        // A router may have chosen engines of another revision.
-        guard !call.route.isEntry else { return }
-        let recent = (guesses[revision]?[call.question] ?? []).suffix(Self.repetitions - 1) + [gist]
-        guesses[revision, default: [:]][call.question] = Array(recent)
-        var answers = answers(for: call.route)
-        if answers[call.question].isEmpty,
-            isRight
-                || answers.allSatisfy(\.isEmpty)
-                    && recent.count(where: { $0 == gist }) == Self.repetitions
-        {
-            answers[call.question] = gist
-        }
-        rightAnswers[revision] = answers
-    }
-
-    /// Whether a revision has had enough tests, and still has no answer that can be checked.
-    var hasUnstableAnswers: Bool {
-        tests.contains { route, test in
-            !route.isEntry && test.outcome == .passed && test.turn > Self.learningTurns
-                && answers(for: route).allSatisfy(\.isEmpty)
-        }
+        _ = answered(record.answer, at: record.instant, wall: record.wall)
     }
 }

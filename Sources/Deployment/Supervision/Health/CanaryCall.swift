@@ -39,6 +39,12 @@ public struct CanaryCall: Codable, Hashable, Sendable {
     public let rank: Int?
     /// How long to wait for the replies.
     public var wait: Duration
+    /// The DP rank of prefill that `slot` means. A request with a rank does not advance the round robin of the users.
+    public var prefillRank: Int?
+    /// How often the prompt repeats its words. A leader of 2.0.0 sends nil, and means three times without a prefix.
+    public var repetitions: Int?
+
+    public static let slotLimit = 1024
 
     /// The time between the two readings of a request that is late. An idle scheduler renews its snapshot once a second.
     public static let readingGap = Duration.seconds(2)
@@ -72,6 +78,8 @@ public struct CanaryAnswer: Codable, Hashable, Sendable {
         public var earlier: EngineSigns?
         /// The signs at the end. Nil if they could not be read.
         public var signs: EngineSigns?
+        /// True if `reply` only says that the queue is full, or that the request has waited too long.
+        public var isOverloaded: Bool?
 
         public init(_ reply: Reply? = nil, earlier: EngineSigns? = nil, signs: EngineSigns? = nil) {
             (self.reply, self.earlier, self.signs) = (reply, earlier, signs)
@@ -90,7 +98,7 @@ public struct CanaryAnswer: Codable, Hashable, Sendable {
     }
 }
 
-/// A prompt that repeats a few words three times. Every language model continues it with these words, by so wide a margin
+/// A prompt that repeats a few words. Every language model continues it with these words, by so wide a margin
 /// that inexact arithmetic does not matter. Decode finds the words only in the cache that prefill has sent.
 public struct TestQuestion: Sendable {
     let words: [String]
@@ -102,6 +110,23 @@ public struct TestQuestion: Sendable {
 
     /// The length of an answer. Prefill computes only its first token.
     public static let tokens = 6
+    public static let repetitionRange = 3...300
+    /// Room for the prefix of the model, and for a first word of several tokens.
+    private static let spareTokens = 8
+
+    /// Context parallelism splits only prompts with two tokens for each rank. A prompt below one page never enters the
+    /// prefix cache, so each test computes all of it. A word is one token.
+    public func repetitions(for shape: PassShape) -> Int {
+        // A rehearsal engine of 2.0.0 continues only a prompt of three equal parts.
+        let step = Self.repetitionRange.lowerBound
+        var count = step
+        while count * words.count / 2 < shape.contextRanks, count < Self.repetitionRange.upperBound,
+            (count + step) * words.count + Self.spareTokens < shape.pageTokens
+        {
+            count += step
+        }
+        return count
+    }
 
     /// The ``gist(of:)`` of the right answer.
     public var knownAnswer: Gist { Array(words.prefix(3)) }
@@ -114,4 +139,16 @@ public struct TestQuestion: Sendable {
             String($0.prefix(30))
         }
     }
+}
+
+/// All input of the verdict at one answer. A series of them can be replayed: see ``Canary/replay(_:)``.
+public struct HealthRecord: Codable, Hashable, Sendable {
+    /// By the leader's clock that never jumps, as is the number of the request.
+    public let milliseconds: Int64
+    public let wall: WallTime
+    public let engines: [CanaryEngine]
+    public let isPrefillDraining: Bool
+    public let answer: CanaryAnswer
+
+    public var instant: Instant { .zero + .milliseconds(milliseconds) }
 }

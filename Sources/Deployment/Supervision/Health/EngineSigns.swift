@@ -30,7 +30,7 @@ public struct EngineSigns: Codable, Hashable, Sendable {
         public var running = 0
         /// The most requests that can run.
         public var limit: Int?
-        /// The requests that wait for their turn or for room in the cache.
+        /// The requests that wait for this engine itself, for whatever reason.
         public var queued = 0
         /// All requests that do not run, including those that wait for the other engine.
         public var held = 0
@@ -46,9 +46,12 @@ public struct EngineSigns: Codable, Hashable, Sendable {
         public init() {}
     }
 
+    /// Empty if only the metrics could be read.
     public var ranks: [Rank]
     /// Rises when answers leave the HTTP server. It is read only while a test request is late, and needs the metrics.
     public var output: Int?
+    /// The tokens of prompts that were computed. It is read together with `output`.
+    public var promptTokens: Int?
 
     public init(_ ranks: [Rank], output: Int? = nil) { (self.ranks, self.output) = (ranks, output) }
 
@@ -56,6 +59,7 @@ public struct EngineSigns: Codable, Hashable, Sendable {
     subscript(rank: Int?) -> Rank? { ranks.first { $0.number == rank ?? $0.number } }
     var hasCounters: Bool { ranks.contains { $0.prefill != nil } }
     var hasQueue: Bool { ranks.contains { $0.queued > 0 } }
+    var hasRunning: Bool { ranks.contains { $0.running > 0 } }
     fileprivate var sending: Int { ranks.reduce(0) { $0 &+ $1.sending } }
     fileprivate var steps: Int { ranks.map(\.decode.steps).max() ?? 0 }
     fileprivate var prefill: Work { ranks.compactMap(\.prefill).reduce(Work(), +) }
@@ -100,12 +104,16 @@ struct EngineProgress: Hashable, Sendable {
     private(set) var readAt: Instant?
     /// Since when no scheduler has renewed its snapshot.
     private(set) var stillSince: Instant?
-    private var workedAt: Instant?
-    private var passEndedAt: Instant?
+    /// For these three, the time is that of the reading before the one that showed the work.
+    private var computedAt: Instant?
+    private var rankComputedAt: [Int: Instant] = [:]
+    private var outputAt: Instant?
+    private var metricsReadAt: Instant?
+    private var promptTokens: Int?
     /// When the oldest transfer of prefill was first seen.
     private var sentAt: Instant?
     private var output: Int?
-    private var stepsAtOutput = 0
+    private var stepsAtOutput: Int?
     /// The last two, oldest first.
     private(set) var paces: [Pace] = []
     /// The last passes with the prompts of users. Short prompts cost far more for each token.
@@ -119,27 +127,19 @@ struct EngineProgress: Hashable, Sendable {
     mutating func read(_ new: EngineSigns, at time: Instant) {
         // Several routes read one engine, and their answers may overtake each other.
         guard time >= readAt ?? time else { return }
+        readMetrics(new, at: time)
+        guard !new.ranks.isEmpty else { return }
         let old = signs ?? EngineSigns([])
         let stamps = new.ranks.compactMap(\.timestamp)
         let isSame = !stamps.isEmpty && stamps == old.ranks.compactMap(\.timestamp)
         // The counters show a pass of prefill only in the snapshot after the next one.
-        let endsPass = !isSame && isInPass
-        let usesOtherTokens = new.ranks.map(\.usedTokens) != old.ranks.map(\.usedTokens)
-        if endsPass || new.prefill != old.prefill || new.decode != old.decode
-            || usesOtherTokens && !new.hasCounters
-        {
-            workedAt = time
+        if !isSame, isInPass { computedAt = readAt }
+        for (before, rank) in zip(old.ranks, new.ranks) where hasComputed(from: before, to: rank) {
+            rankComputedAt[rank.number] = readAt
+            computedAt = readAt
         }
-        if endsPass { passEndedAt = time }
         stillSince = isSame ? stillSince : time
-        if old.sending == 0 { sentAt = time }
-        if let count = new.output {
-            if count > output ?? count { sentAt = time }
-            if count != output { stepsAtOutput = new.steps }
-            output = count
-        } else if new.sending < old.sending, output == nil {
-            sentAt = time
-        }
+        if old.sending == 0 || new.sending < old.sending && output == nil { sentAt = time }
         let work = role == .prefill ? (old.prefill, new.prefill) : (old.decode, new.decode)
         if let pace = Pace(from: work.0, to: work.1) { paces = paces.suffix(1) + [pace] }
         if let pace = Pace(from: old.prefill, to: new.prefill), signs != nil,
@@ -149,6 +149,37 @@ struct EngineProgress: Hashable, Sendable {
         }
         for rank in new.ranks { readAcceptance(of: rank) }
         (signs, readAt) = (new, time)
+    }
+
+    private mutating func readMetrics(_ new: EngineSigns, at time: Instant) {
+        if new.output == nil || new.output != output { stepsAtOutput = nil }
+        if stepsAtOutput == nil, !new.ranks.isEmpty { stepsAtOutput = new.steps }
+        guard let count = new.output else { return }
+        if count > output ?? count {
+            outputAt = metricsReadAt
+            sentAt = time
+        }
+        // Our own tests compute prompts too.
+        if let before = promptTokens, let after = new.promptTokens,
+            after &- before > Self.testTokens
+        {
+            computedAt = [computedAt, metricsReadAt].compactMap { $0 }.max()
+        }
+        output = count
+        promptTokens = new.promptTokens
+        metricsReadAt = time
+    }
+
+    /// Without counters, the cache and the queue show the passes. Those of decode also change by requests that only wait.
+    private func hasComputed(from old: EngineSigns.Rank, to new: EngineSigns.Rank) -> Bool {
+        // The health checks of others make tiny passes, also in a prefill engine that only waits.
+        let noise = role == .prefill && old.queued == 0 ? Self.testTokens : 0
+        if let work = new.prefill {
+            return work.units &- (old.prefill?.units ?? 0) > noise || new.decode != old.decode
+        }
+        let hasMoved =
+            (new.usedTokens &- old.usedTokens).magnitude > noise || new.queued < old.queued
+        return hasMoved && (role != .decode || new.running > 0)
     }
 
     /// Garbled text is hard to predict, so its drafts are rejected. Source: Z.ai, "Scaling Pain", April 2026.
@@ -189,9 +220,12 @@ struct EngineProgress: Hashable, Sendable {
         return .seconds(min((role == .decode ? 10 : 6) + 3 * expected, Self.longestPass.inSeconds))
     }
 
-    /// Whether it is in a pass, or has finished one recently.
-    func computes(within limit: Duration, at now: Instant) -> Bool {
-        isInPass || workedAt.map { now - $0 <= limit + .seconds(10) } ?? false
+    func hasOutput(since horizon: Instant) -> Bool { outputAt.map { $0 >= horizon } ?? false }
+
+    /// Whether a pass has ended. `rank` is a DP rank, or nil for any.
+    func hasComputed(since horizon: Instant, rank: Int? = nil) -> Bool {
+        let time = if let rank { rankComputedAt[rank] } else { computedAt }
+        return time.map { $0 >= horizon } ?? false
     }
 
     /// The longest time that the transfer of one prompt needs.
@@ -202,26 +236,37 @@ struct EngineProgress: Hashable, Sendable {
 
     var isStill: Bool { stillFor >= CanaryCall.readingGap }
 
+    /// An old SGLang does not renew its snapshot while requests only wait, and nothing shows the age of that snapshot.
+    var showsAllRequests: Bool { !isStill && !isBlind }
+
     /// Decode also stands still while it calls a bootstrap server that it cannot reach.
-    var isInPass: Bool {
-        isStill && (role != .decode || signs?.ranks.contains { $0.running > 0 } ?? false)
+    private var mayCompute: Bool { role != .decode || signs?.hasRunning == true }
+
+    /// Only the counters tell how long a pass may take.
+    var isInPass: Bool { isStill && mayCompute && !isBlind }
+
+    /// Whether prefill sends caches, and the oldest transfer is not overdue.
+    var isSending: Bool {
+        guard let signs, signs.sending > 0, let readAt, let sentAt else { return false }
+        return readAt - sentAt <= .seconds(6) + sendTime
     }
 
-    /// Whether a prefill engine works for users, so that other prompts must wait.
-    func isOccupied(within limit: Duration, at now: Instant) -> Bool {
-        guard let signs, stillFor <= limit else { return false }
-        // A prompt that is computed in chunks is in no queue, so only its tokens show it.
-        let hasPrompt = signs.ranks.contains {
-            $0.queued > 0 || $0.usedTokens > Self.testTokens && $0.sending == 0
-        }
-        let sends = signs.sending > 0 && sentAt.map { now - $0 <= .seconds(6) + sendTime } ?? false
-        let wasInPass = passEndedAt.map { now - $0 <= RouteTest.nextWait } ?? false
-        return isInPass || wasInPass || sends || hasPrompt && computes(within: limit, at: now)
+    /// Whether prefill has computed all its prompts, and no transfer ends.
+    var losesTransfers: Bool {
+        guard let signs else { return false }
+        return signs.sending > 0 && !signs.hasQueue && !isSending
+    }
+
+    /// Whether the last reading shows more than a test could cause.
+    var hasUsers: Bool {
+        let ranks = signs?.ranks ?? []
+        return ranks.count { $0.running > 0 } > 1
+            || ranks.contains { $0.queued > 0 || $0.running > 1 || $0.usedTokens > Self.testTokens }
     }
 
     /// Whether the schedulers generate tokens, but none leaves the engine.
     var losesOutput: Bool {
-        guard let signs, signs.output != nil else { return false }
+        guard let signs, signs.output != nil, let stepsAtOutput else { return false }
         return signs.steps &- stepsAtOutput > Self.stepsWithoutOutput
     }
 }

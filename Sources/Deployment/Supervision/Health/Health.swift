@@ -1,5 +1,4 @@
-// The verdict on an engine or a router. The status, the outage record, the workers of the routers and the restarts all
-// follow from it.
+// What the test requests say about an engine or a router. `GroupMachine` joins it with the reports of the nodes.
 
 public import Base
 
@@ -11,12 +10,50 @@ public enum Health: Hashable, Sendable {
     case sound(for: Duration)
     /// Nothing speaks against it, but its test still waits: behind users, or for a partner that fails.
     case busy
-    /// Its tests have failed for this time.
-    case failing(CanaryFinding, for: Duration)
+    /// Its tests have failed for this time. For the last part of it, `provenFor`, nothing in the engine has worked.
+    case failing(CanaryFinding, for: Duration, provenFor: Duration)
+    /// Its tests fail, and no user gets an answer. No revision has answered a test, so a restart would not help.
+    case neverAnswered(CanaryFinding)
 
     public var finding: CanaryFinding? {
-        if case .failing(let finding, _) = self { finding } else { nil }
+        if case .failing(let finding, _, _) = self { finding } else { nil }
     }
+
+    /// Whether the health probe does not count, and so need not generate. It may still confirm a frozen scheduler.
+    public var overrulesProbe: Bool {
+        switch self {
+        case .unknown: false
+        case .neverAnswered(let finding): !finding.evidence.isDirect
+        case .sound, .busy, .failing: true
+        }
+    }
+}
+
+/// What the leader tells all nodes about the tests of an engine.
+public struct TestReport: Codable, Hashable, Sendable {
+    public enum Result: String, Codable, Hashable, Sendable {
+        /// This generation has not answered a test yet.
+        case pending
+        case passed
+        /// See ``Health/neverAnswered(_:)``.
+        case failing
+        /// The engine answers or refuses the tests, and nothing shows that its text is right.
+        case unverified
+    }
+
+    /// Why a test waits although nothing has failed.
+    public enum Delay: String, Codable, Hashable, Sendable {
+        case saturated, processesWork, unclear
+    }
+
+    public var result: Result
+    /// What the tests of an unverified engine get, if that is known.
+    public var symptom: CanaryFinding.Symptom?
+    public var delay: Delay?
+    /// See ``Health/overrulesProbe``.
+    public var overrulesProbe = false
+
+    public init(_ result: Result) { self.result = result }
 }
 
 /// Test requests that fail, and why one group is to blame.
@@ -35,10 +72,13 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
         case blocked(RankPlace, BlockedProcesses)
         case frozen, otherServes, failsWithAll, otherAnswered, neverScheduled, unreachable
         case neverPassed, reportsError, computesWrongToken
-        /// The route has no other group.
+        /// The route has no other group, or only this one gives no output.
         case alone
         /// Nothing shows which side is to blame.
         case unexplained
+
+        /// Whether the engine shows its own fault, whatever the other routes do.
+        var isDirect: Bool { if case .blocked = self { true } else { self == .frozen } }
     }
 
     /// The groups that the requests pass.
@@ -81,6 +121,7 @@ public enum CanaryWarning: Codable, Hashable, Sendable {
         }
     }
 
+    /// Only a leader of 2.0.0 sends this.
     case neverPassed(CanaryFinding)
     /// The model does not give the known answers. `areStable`: it always gives the same ones.
     case unknownAnswers(areStable: Bool)

@@ -1,56 +1,6 @@
-// The test requests of one route. A late request is a failure only if the work of users cannot explain the delay.
+// The test requests of one route, and their results.
 
-import Profiles
-public import Base
-
-/// An engine or a router that has served, as the leader knows it.
-public struct CanaryEngine: Hashable, Sendable {
-    /// Its rank 0.
-    public let shard: ShardID
-    public var revision: UInt64 = 0
-    /// The right answer to each ``TestQuestion``; empty where it is not known.
-    public var rightAnswers: [TestQuestion.Gist] = []
-    /// Whether its revision or an earlier one has passed a test. If not, the tests may be what is wrong.
-    public var isTestable = false
-    /// Whether it must pass before it gets requests, or before its revision may stay.
-    public var awaitsTest = false
-    /// The most tokens of prompts in one pass.
-    public var chunkTokens = 0
-    public var pipelineStages = 1
-    public var blocked: CanaryFinding.Evidence?
-    public var failsProbe = false
-    /// The DP ranks whose transfers have just failed, or for which it was ejected.
-    public var failingRanks: [Int] = []
-
-    public init(_ shard: ShardID) { self.shard = shard }
-
-    var role: Role { shard.group.role ?? .mixed }
-
-    var isStopped: Bool {
-        if case .blocked(_, let processes) = blocked { processes.areStopped } else { false }
-    }
-}
-
-/// An engine with its readings.
-struct Subject: Hashable, Sendable {
-    var engine: CanaryEngine
-    var progress: EngineProgress
-    /// When it last had a route.
-    var routedAt: Instant?
-    var passes = 0
-
-    var hasPassed: Bool { passes > 0 }
-
-    /// A pipelined prefill engine does not renew its snapshot while it only sends, but it passes its probe.
-    var stillLimit: Duration {
-        progress.stillLimit(chunkTokens: engine.chunkTokens)
-            + (engine.role == .prefill && !engine.failsProbe ? progress.sendTime : .zero)
-    }
-
-    func isOccupied(at now: Instant) -> Bool {
-        !engine.isStopped && progress.isOccupied(within: stillLimit, at: now)
-    }
-}
+import Base
 
 /// What a leader remembers about one route.
 struct RouteTest: Hashable, Sendable {
@@ -65,21 +15,35 @@ struct RouteTest: Hashable, Sendable {
             (self.engine, self.evidence) = (engine, evidence)
         }
 
-        /// Whether the engine shows its own fault, whatever the other routes do.
-        var isDirect: Bool { if case .blocked = evidence { true } else { evidence == .frozen } }
+        var isDirect: Bool { evidence.isDirect }
+    }
+
+    /// One failed test.
+    struct Failure: Hashable, Sendable {
+        let symptom: CanaryFinding.Symptom
+        var clue: Clue?
+        /// How long the signs have shown it.
+        var age = Duration.zero
+        /// False if the engine may work nevertheless.
+        var isProof = true
+        /// The side that works for its users, and so cannot be to blame.
+        var working: ShardID?
     }
 
     /// Failures in a row.
     struct Trouble: Hashable, Sendable {
         var since: Instant
+        /// Since when each failure was a proof.
+        var provenSince: Instant?
         let lastGood: WallTime
         let call: CanaryCall
-        var symptom: CanaryFinding.Symptom
-        var clue: Clue?
-        var count = 1
+        var last: Failure
+        var isRepeated = false
 
+        var symptom: CanaryFinding.Symptom { last.symptom }
+        var clue: Clue? { last.clue }
         /// One failure may be chance.
-        var isConfirmed: Bool { count > 1 || clue?.isDirect ?? false }
+        var isConfirmed: Bool { isRepeated || clue?.isDirect ?? false }
     }
 
     /// The request that is open.
@@ -87,19 +51,21 @@ struct RouteTest: Hashable, Sendable {
         var call: CanaryCall
         let began: Instant
         var calledAt: Instant
-        var hasWaitedForUsers = false
-        /// The steps of its DP rank when nothing was ahead of it any more.
-        var stepsAtStart: Int?
-        /// Since when its DP rank only waits for a cache that no prefill group computes.
-        var stuckSince: Instant?
+        /// Whether another route was asked to test the same DP rank.
+        var isCompared = false
+    }
+
+    /// The engine for which a healthy test waits.
+    struct Wait: Hashable, Sendable {
+        let engine: ShardID
+        let delay: TestReport.Delay
     }
 
     /// The shortest wait for a new request, and the wait after which an open one is examined again.
     private static let firstWait = Duration.seconds(5)
     static let nextWait = Duration.seconds(4)
-    /// An HTTP server that tokenizes many long prompts may answer nothing for this time.
-    private static let tokenizerDelay = Duration.seconds(30)
-    private static let stuckLimit = Duration.seconds(30)
+    /// A snapshot is up to 15 steps old.
+    private static let stepsForAnswer = 15 + TestQuestion.tokens
 
     var request: Request?
     private(set) var outcome = Outcome.open
@@ -111,14 +77,28 @@ struct RouteTest: Hashable, Sendable {
     /// The slot in which another route fails. A test there shows which side is to blame.
     var askedSlot: Int?
     var soundSince: Instant?
-    /// When each DP rank last passed.
+    /// When the last request began that each DP rank has passed.
     private(set) var passedAt: [Int?: Instant] = [:]
     private var goodAt: Instant?
     /// The times of the last two requests that have not waited for users.
     private var times: [Duration] = []
+    /// When the last request began, or the first one of the present `trouble`.
+    private(set) var waitsSince: Instant
+    /// Since when the route has neither passed nor advanced.
+    private(set) var quietSince: Instant?
+    /// Why the last request has waited. Nil if it has not.
+    private(set) var wait: Wait?
+    /// The steps of the DP rank when nothing was ahead of the test any more.
+    private var stepsAtStart: Int?
+    /// Whether the DP rank has made all steps that the test needs.
+    private(set) var isAnswerOverdue = false
 
     /// Routes with different `offset`s test different DP ranks at a time.
-    init(offset: Int, at now: Instant) { (slot, resultAt) = (offset, now) }
+    init(offset: Int, at now: Instant) {
+        slot = offset
+        resultAt = now
+        waitsSince = now
+    }
 
     // MARK: - Requests
 
@@ -141,154 +121,100 @@ struct RouteTest: Hashable, Sendable {
         let chosen = trouble?.call.slot ?? askedSlot ?? failing ?? free ?? rotation[0]
         if trouble == nil, askedSlot == nil { slot = chosen }
         let usual = times.count == 2 ? times.min() ?? .zero : .zero
-        let call = CanaryCall(
+        var call = CanaryCall(
             route, request: now.nanoseconds / 1_000_000, question: question,
             slot: chosen, rank: rank(chosen)?.number,
             wait: min(max(Self.firstWait, usual * 2), CanaryCall.longestWait).flooredToSeconds)
+        call.repetitions = TestQuestion.all[question].repetitions(
+            for: sides.first?.engine.shape ?? PassShape())
+        if route.prefill != nil, let count = sides.first?.progress.signs?.ranks.count, count > 1,
+            CanaryCall.slotLimit.isMultiple(of: count)
+        {
+            call.prefillRank = chosen % count
+        }
+        open(call, at: now)
+        return call
+    }
+
+    mutating func open(_ call: CanaryCall, at now: Instant) {
         turn += 1
         request = Request(call: call, began: now, calledAt: now)
-        return call
+        quietSince = quietSince ?? now
+        wait = nil
+        guard trouble == nil else { return }
+        waitsSince = now
+        stepsAtStart = nil
+    }
+
+    /// Counts the steps for `isAnswerOverdue`.
+    mutating func countSteps(_ answer: CanaryAnswer) {
+        let hasCache = answer.call.route.prefill == nil || answer.prefill.reply != nil
+        guard hasCache, let rank = answer.generator.signs?[answer.call.rank], rank.queued == 0
+        else {
+            stepsAtStart = nil
+            isAnswerOverdue = false
+            return
+        }
+        let start = stepsAtStart ?? rank.decode.steps
+        stepsAtStart = start
+        isAnswerOverdue = rank.decode.steps &- start > Self.stepsForAnswer
     }
 
     // MARK: - Results
 
     mutating func pass(at now: Instant) {
         guard let request = request.take() else { return }
-        if !request.hasWaitedForUsers { times = times.suffix(1) + [now - request.began] }
+        if wait == nil { times = times.suffix(1) + [now - request.began] }
         if request.call.slot == askedSlot { askedSlot = nil }
-        (outcome, resultAt, goodAt, trouble) = (.passed, now, now, nil)
-        (passedAt[request.call.rank], soundSince) = (now, soundSince ?? now)
+        outcome = .passed
+        resultAt = now
+        goodAt = now
+        trouble = nil
+        quietSince = nil
+        passedAt[request.call.rank] = request.began
+        soundSince = soundSince ?? now
     }
 
-    /// The work of users explains why there is no answer. That time is no evidence. A wrong text stays in doubt, and so
-    /// does an error while transfers go on failing.
-    mutating func excuse(keepsErrors: Bool = false, at now: Instant) {
-        request?.hasWaitedForUsers = true
-        switch trouble?.symptom {
-        case .wrongText: break
-        // One sign of work may be chance too.
-        case _ where outcome == .failed && trouble?.isConfirmed ?? false: break
-        case .error where keepsErrors && outcome != .refused: break
-        default: (trouble, goodAt) = (nil, now)
+    /// Nothing shows a fault. Wrong texts stay in doubt, and so do errors unless `endsErrors`. This time does not count for them.
+    mutating func keepWaiting(_ reason: Wait, endsErrors: Bool = false, at now: Instant) {
+        // After a finding, one sign of work may be chance too.
+        let isFirstSign = outcome == .failed && trouble?.isConfirmed == true
+        let isOver =
+            if case .error = trouble?.symptom { endsErrors } else { trouble?.symptom == .timeout }
+        if outcome == .refused || isOver && !isFirstSign { trouble = nil }
+        if var paused = trouble {
+            paused.since = paused.since + (now - resultAt)
+            paused.provenSince = paused.provenSince.map { $0 + (now - resultAt) }
+            trouble = paused
         }
-        if let since = trouble?.since { trouble?.since = since + (now - resultAt) }
-        (outcome, resultAt, askedSlot) = (.busy, now, nil)
-    }
-
-    /// `since` is when the failure began at the latest.
-    mutating func fail(
-        _ symptom: CanaryFinding.Symptom, _ clue: Clue?, isRefusal: Bool = false, since: Instant,
-        at now: Instant, wall: WallTime
-    ) {
-        guard let call = request?.call else { return }
-        let lastGood = wall + (min(goodAt ?? since, since) - now)
-        var new =
-            trouble
-            ?? Trouble(since: since, lastGood: lastGood, call: call, symptom: symptom, count: 0)
-        (new.symptom, new.clue, new.count) = (symptom, clue, min(new.count + 1, 2))
-        (trouble, outcome, resultAt) = (new, isRefusal ? .refused : .failed, now)
-        (soundSince, askedSlot) = (nil, nil)
-    }
-
-    // MARK: - A late request
-
-    enum Delay: Equatable {
-        case busy
-        case fault(Clue?)
-    }
-
-    /// Why the open request has no answer yet. `prefillWorks`: whether any prefill group computes for users.
-    mutating func explainDelay(
-        _ answer: CanaryAnswer, _ sides: [Subject], prefillWorks: Bool, at now: Instant
-    ) -> Delay {
-        guard let request else { return .busy }
-        let open = sides.filter { answer[$0.engine.shard].reply == nil }
-        if let clue = directClue(open, answer, prefillWorks: prefillWorks) { return .fault(clue) }
-        for side in open {
-            let progress = side.progress
-            if progress.signs != nil, progress.isBlind {
-                let isEarly = trouble == nil && now - request.began < EngineProgress.longestPass
-                let works =
-                    progress.signs?.hasQueue ?? false
-                    && progress.computes(within: side.stillLimit, at: now)
-                if isEarly || works { return .busy }
-            } else if answer[side.engine.shard].signs == nil {
-                let silence = now - max(progress.readAt ?? request.began, request.began)
-                let isSilent = trouble != nil || silence >= Self.tokenizerDelay
-                return isSilent ? .fault(Clue(side.engine.shard, .unreachable)) : .busy
-            }
+        if reason.delay == .saturated {
+            quietSince = now
+            goodAt = now
         }
-        let lost = open.count == 2 ? open.filter { isMissing(from: $0, answer) } : []
-        let clue = lost.count == 1 ? Clue(lost[0].engine.shard, .neverScheduled) : nil
-        // The queue of decode cannot keep a request from an empty prefill engine.
-        if clue != nil, clue?.engine == answer.call.route.prefill { return .fault(clue) }
-        for side in open {
-            let isBusy =
-                side.engine.role == .prefill
-                ? side.isOccupied(at: now)
-                : isBusy(side, answer, prefillWorks: prefillWorks, at: now)
-            if isBusy { return .busy }
-        }
-        // It shows within seconds whether a generator that stands still is frozen.
-        if trouble == nil, open.count == 2, open[1].progress.isStill { return .busy }
-        let isLast = open.count == 1 && sides.count == 2
-        return .fault(isLast ? Clue(open[0].engine.shard, .otherAnswered) : clue)
+        wait = reason
+        outcome = .busy
+        resultAt = now
+        askedSlot = nil
     }
 
-    /// Before 0.5.19, a rank whose requests only wait for the other engine does not renew its snapshot either.
-    private func directClue(_ open: [Subject], _ answer: CanaryAnswer, prefillWorks: Bool) -> Clue?
+    mutating func fail(_ failure: Failure, isRefusal: Bool = false, at now: Instant, wall: WallTime)
     {
-        let still = open.filter {
-            answer[$0.engine.shard].signs != nil && $0.progress.stillFor > $0.stillLimit
-        }
-        let frozen = still.filter { side in
-            let mayWait =
-                side.engine.role == .prefill
-                ? answer.generator.signs?[answer.call.rank]?.queued ?? 0 > 0
-                    || open.last?.progress.isStill ?? false && open.count == 2
-                : side.engine.role == .decode
-                    && side.progress.signs?.ranks.allSatisfy { $0.running == 0 } ?? false
-                    && (prefillWorks || still.count == 2)
-            return !mayWait
-                || side.engine.failsProbe && !(side.engine.role == .decode && prefillWorks)
-        }
-        return (open.first(where: \.engine.isStopped) ?? frozen.last).map {
-            Clue($0.engine.shard, $0.engine.blocked ?? .frozen)
-        }
-    }
-
-    /// Whether the schedulers run, and have the request in none of their queues.
-    private func isMissing(from side: Subject, _ answer: CanaryAnswer) -> Bool {
-        guard let signs = answer[side.engine.shard].signs, !side.progress.isStill else {
-            return false
-        }
-        return side.engine.role == .prefill
-            ? signs.ranks.allSatisfy { $0.held == 0 && $0.sending == 0 && $0.usedTokens == 0 }
-            : signs[answer.call.rank]?.held == 0
-    }
-
-    /// Whether the request waits for its turn in a generator that works, or is being generated slowly.
-    private mutating func isBusy(
-        _ side: Subject, _ answer: CanaryAnswer, prefillWorks: Bool, at now: Instant
-    ) -> Bool {
-        let progress = side.progress
-        guard let rank = answer.generator.signs?[answer.call.rank], !progress.losesOutput else {
-            return false
-        }
-        let computes = progress.computes(within: side.stillLimit, at: now)
-        guard rank.queued == 0 else {
-            let isStuck = rank.running == 0 && rank.held > rank.queued && !prefillWorks
-            let since = isStuck ? request?.stuckSince ?? now : now
-            request?.stepsAtStart = nil
-            request?.stuckSince = isStuck ? since : nil
-            // Decode reserves room for a prompt while prefill computes it.
-            return computes && now - since < Self.stuckLimit || prefillWorks
-        }
-        if progress.isInPass { return true }
-        guard answer.call.route.prefill == nil || answer.prefill.reply != nil else { return false }
-        // A snapshot is up to 15 steps old. The request needs fewer.
-        let start = request?.stepsAtStart ?? rank.decode.steps
-        request?.stepsAtStart = start
-        return rank.running > 0 && computes && rank.decode.steps &- start < 15
+        guard let request else { return }
+        let since = min(request.calledAt, now + (.zero - failure.age))
+        let lastGood = wall + (min(goodAt ?? since, since) - now)
+        // The time of refusals counts for no other failure.
+        if outcome == .refused, !isRefusal { trouble = nil }
+        var new =
+            trouble ?? Trouble(since: since, lastGood: lastGood, call: request.call, last: failure)
+        new.isRepeated = trouble != nil
+        new.last = failure
+        new.provenSince = failure.isProof ? new.provenSince ?? since : nil
+        trouble = new
+        outcome = isRefusal ? .refused : .failed
+        resultAt = now
+        wait = nil
+        soundSince = nil
+        askedSlot = nil
+        if isRefusal { quietSince = nil }
     }
 }

@@ -8,6 +8,8 @@ public struct Verdicts: Sendable {
     private static let slowFactor = 4.0
     /// The time from the first failed request to a finding.
     private static let findingDelay = Duration.seconds(10)
+    /// Users count as answered for this time after their last token.
+    private static let userMemory = Duration.seconds(60)
 
     private struct Moment: Hashable {
         let instant: Instant
@@ -18,6 +20,9 @@ public struct Verdicts: Sendable {
     /// Since when each engine has had the blame, and when it last had it.
     private var blamed: [ShardID: (since: Instant, last: Instant)] = [:]
     private var slowSince: [ShardID: Moment] = [:]
+    /// The engines that are not verified, each with what its tests get.
+    private var unverified: [ShardID: TestReport] = [:]
+    private var delays: [ShardID: TestReport.Delay] = [:]
     public private(set) var warnings: [CanaryWarning] = []
 
     public init() {}
@@ -25,10 +30,22 @@ public struct Verdicts: Sendable {
     /// By rank 0.
     public subscript(shard: ShardID) -> Health { health[shard] ?? .unknown }
 
+    /// `hasPassed`: whether the agreed state says that this generation has answered a test.
+    public func report(of shard: ShardID, hasPassed: Bool) -> TestReport {
+        var report = unverified[shard] ?? TestReport(hasPassed ? .passed : .pending)
+        if case .neverAnswered = self[shard] { report.result = .failing }
+        if self[shard].finding == nil { report.delay = delays[shard] }
+        report.overrulesProbe = self[shard].overrulesProbe
+        return report
+    }
+
     public mutating func judge(
         _ canary: Canary, _ timing: Timing, at now: Instant, wall: WallTime
     ) {
-        (health, warnings) = ([:], [])
+        health = [:]
+        unverified = [:]
+        delays = [:]
+        warnings = []
         blamed = blamed.filter { now - $0.value.last < Self.findingDelay * 2 }
         let subjects = canary.subjects.values.sorted { $0.engine.shard < $1.engine.shard }
         // An engine that has lost its partner may still be busy with their requests.
@@ -38,26 +55,29 @@ public struct Verdicts: Sendable {
                 health[subject.engine.shard] = .busy
             }
         }
-        let memory = (timing.canaryInterval ?? .zero) * 3 + CanaryCall.longestWait * 2
+        let memory = (timing.canaryInterval ?? .zero) * 6 + CanaryCall.longestWait * 2
         let tests = canary.tests.sorted { $0.key < $1.key }.filter {
             now - $0.value.resultAt < memory
         }
-        for (route, test) in tests { credit(route, test, canary) }
+        for (route, test) in tests { credit(route, test) }
+        // An engine that refuses the tests may be too busy for its probes.
+        for subject in subjects where self[subject.engine.shard] == .unknown {
+            if subject.hasAnsweredUsers(within: Self.userMemory, at: now) {
+                health[subject.engine.shard] = .busy
+            }
+        }
         compareSpeeds(subjects, at: now, wall: wall)
         for (route, test) in tests { blame(route, test, canary, at: now) }
         warn(subjects, canary)
     }
 
-    private mutating func credit(_ route: CanaryRoute, _ test: RouteTest, _ canary: Canary) {
-        // Until a launch has passed a test, its probes decide.
-
+    private mutating func credit(_ route: CanaryRoute, _ test: RouteTest) {
+        if test.outcome == .busy, let wait = test.wait { delays[wait.engine] = wait.delay }
         for shard in route.engines {
             if test.outcome == .passed, let since = test.soundSince {
                 if case .sound(let time) = self[shard], time <= test.resultAt - since { continue }
                 health[shard] = .sound(for: test.resultAt - since)
-            } else if self[shard] == .unknown, test.outcome != .refused,
-                canary.subjects[shard]?.engine.isTestable ?? false
-            {
+            } else if self[shard] == .unknown, test.outcome != .refused {
                 health[shard] = .busy
             }
         }
@@ -69,9 +89,14 @@ public struct Verdicts: Sendable {
         _ route: CanaryRoute, _ test: RouteTest, _ canary: Canary, at now: Instant
     ) {
         guard let trouble = test.trouble, trouble.isConfirmed,
-            let clue = culprit(of: route, trouble, canary, at: now),
-            let subject = canary.subjects[clue.engine]
+            var clue = culprit(of: route, trouble, canary, at: now)
         else { return }
+        if clue.engine == trouble.last.working,
+            let other = route.engines.first(where: { $0 != clue.engine })
+        {
+            clue = trouble.clue ?? .init(other, .unexplained)
+        }
+        guard let subject = canary.subjects[clue.engine] else { return }
         let finding = CanaryFinding(
             route: route.engines.map(\.group), rank: trouble.call.rank, trouble.symptom,
             clue.evidence, since: trouble.lastGood)
@@ -80,19 +105,34 @@ public struct Verdicts: Sendable {
         // A router refuses requests while it lacks workers, and its probe tells that.
         if route.isEntry, test.outcome == .refused { return }
         guard hasPassed && test.outcome != .refused || engine.awaitsTest else {
-            if warnings.isEmpty { warnings.append(.neverPassed(finding.withoutEngineText)) }
+            let answersUsers = canary.subjects[route.generator]?.hasAnsweredUsers(
+                within: Self.userMemory, at: now)
+            if test.outcome == .refused || answersUsers == true {
+                markUnverified(clue.engine, finding.symptom)
+            } else {
+                health[clue.engine] = .neverAnswered(finding)
+            }
             return
         }
 
         // The route may have failed for long because of its other side.
-        let still = clue.isDirect ? subject.progress.stillFor : .zero
-        let since = blamed[clue.engine]?.since ?? now + (.zero - max(still, Self.findingDelay))
+        let since =
+            blamed[clue.engine]?.since ?? now + (.zero - max(trouble.last.age, Self.findingDelay))
         blamed[clue.engine] = (since, now)
         let duration = test.resultAt - max(trouble.since, since)
-        if case .failing(let other, let time) = self[clue.engine], !other.isSlow, time >= duration {
+        let proven = trouble.provenSince.map { test.resultAt - max($0, since) } ?? .zero
+        if case .failing(let other, let time, let otherProven) = self[clue.engine], !other.isSlow,
+            (otherProven, time) >= (proven, duration)
+        {
             return
         }
-        health[clue.engine] = .failing(finding, for: duration)
+        health[clue.engine] = .failing(finding, for: duration, provenFor: proven)
+    }
+
+    private mutating func markUnverified(_ shard: ShardID, _ symptom: CanaryFinding.Symptom?) {
+        var report = TestReport(.unverified)
+        report.symptom = symptom
+        unverified[shard] = report
     }
 
     /// The side of a failing route that is to blame. Nil while other routes may still show it.
@@ -161,19 +201,34 @@ public struct Verdicts: Sendable {
                 peers.map(pace.slowdown).sorted()[(peers.count - 1) / 2]
             }
             // SGLang times a lone pass through all stages of a pipeline, and one of many through one stage.
-            let limit = max(Self.slowFactor, 2 * Double(engine.pipelineStages))
+            let stages = engine.role == .decode ? 1 : engine.shape.pipelineStages
+            let limit = max(Self.slowFactor, 2 * Double(stages))
             guard let factor = factors.min(), factor >= limit else { continue }
             let since = before[engine.shard] ?? Moment(instant: now, wall: wall)
             slowSince[engine.shard] = since
             let finding = CanaryFinding(
                 route: [engine.shard.group], .slow(factor: Int(min(factor, 1e6))), .alone,
                 since: since.wall)
-            health[engine.shard] = .failing(finding, for: (now - since.instant).flooredToSeconds)
+            let time = (now - since.instant).flooredToSeconds
+            health[engine.shard] = .failing(finding, for: time, provenFor: time)
         }
     }
 
     private mutating func warn(_ subjects: [Subject], _ canary: Canary) {
-        if canary.hasUnstableAnswers { warnings.append(.unknownAnswers(areStable: false)) }
+        for subject in subjects where [.decode, .mixed].contains(subject.engine.role) {
+            guard canary.key.isUnverified(subject.engine), unverified[subject.engine.shard] == nil
+            else { continue }
+            let text = canary.key.sample(of: subject.engine)?.spaced
+            markUnverified(
+                subject.engine.shard,
+                text.map { .wrongText($0, expected: TestQuestion.all[0].knownAnswer) })
+        }
+        let isUnstable = canary.tests.contains { route, test in
+            guard test.outcome == .passed, let engine = canary.subjects[route.generator]?.engine
+            else { return false }
+            return canary.key.isUnstable(engine, turn: test.turn)
+        }
+        if isUnstable { warnings.append(.unknownAnswers(areStable: false)) }
         let blind = subjects.first {
             $0.engine.role.isEngine && $0.passes > 2 && $0.progress.isBlind
         }

@@ -94,13 +94,18 @@ extension ProbeResult {
 extension CanaryFinding {
     public var withoutEngineText: CanaryFinding {
         var finding = self
-        switch symptom {
-        case .error(let group, let response): finding.symptom = .error(group, withoutBody(response))
-        case .wrongText(_, let expected):
-            finding.symptom = .wrongText(hiddenEngineText, expected: expected)
-        case .timeout, .slow: break
-        }
+        finding.symptom = symptom.withoutEngineText
         return finding
+    }
+}
+
+extension CanaryFinding.Symptom {
+    public var withoutEngineText: Self {
+        switch self {
+        case .error(let group, let response): .error(group, withoutBody(response))
+        case .wrongText(_, let expected): .wrongText(hiddenEngineText, expected: expected)
+        case .timeout, .slow: self
+        }
     }
 }
 

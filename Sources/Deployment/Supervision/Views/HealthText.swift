@@ -3,7 +3,9 @@
 import Base
 
 extension TestQuestion {
-    public var prompt: String { (words + words + words).joined(separator: " ") }
+    public func prompt(repetitions: Int = repetitionRange.lowerBound) -> String {
+        Array(repeating: words, count: repetitions).joined().joined(separator: " ")
+    }
 }
 
 extension CanaryFinding {
@@ -15,7 +17,7 @@ extension CanaryFinding {
         case .timeout: "\(requests) get no answer"
         case .error(let group, let response): "\(requests) fail (\(group): \(response))"
         case .wrongText(let text, let expected):
-            "\(requests) get the wrong text \"\(text.printable)\" in place of \"\(expected.joined(separator: " "))\""
+            "\(requests) get the wrong text \"\(text.printable)\" in place of \"\(expected.spaced)\""
         case .slow(let factor):
             "the passes of \(place) take \(factor) times as long as those of its peers, for the same work"
         }
@@ -63,4 +65,41 @@ extension CanaryWarning {
                 + "and usually \(Double(found.usual) / 100). Its answers may be garbled; check them with a client"
         }
     }
+}
+
+extension TestReport {
+    /// Why nothing shows that the answers of a group are right. Nil if its tests have passed or fail.
+    public func doubt(about group: String) -> String? {
+        switch (result, symptom) {
+        case (.passed, _), (.failing, _): nil
+        case (.pending, _): "\(group) has not answered a test request yet"
+        case (.unverified, .wrongText(let text, let expected)):
+            "\(group) answers a test with \"\(text.printable)\", and the known answer is \"\(expected.spaced)\""
+        case (.unverified, .error(let source, let response)):
+            "\(source) refuses the test requests: \(response)"
+        case (.unverified, _): "\(group) has never given the known answer to a test request"
+        }
+    }
+
+    public static let remedy =
+        "check the answers with a client. If they are wrong, check the weights and the quantization. "
+        + "For a model with random weights, set `random_weights: true`. "
+        + "If the tests do not suit this engine, set `timing.canary_interval: off`"
+}
+
+extension TestReport.Delay {
+    /// The sentence is about the groups for which tests wait.
+    public func text(of groups: [String]) -> String {
+        let subject = groups.joined(separator: ", ") + (groups.count == 1 ? " is" : " are")
+        return switch self {
+        case .saturated: "\(subject) saturated, so new requests wait"
+        case .processesWork:
+            "\(subject) saturated by other work, such as tokenizing or compiling, so requests wait"
+        case .unclear: "\(subject) late with a test, and no sign shows why"
+        }
+    }
+}
+
+extension TestQuestion.Gist {
+    var spaced: String { joined(separator: " ") }
 }

@@ -93,7 +93,7 @@ struct GenerationService {
 
     private func offer(_ sequence: ToySequence, _ reply: GenerationReply, room: Int64) {
         let limit = loop.after(settings.bootstrapTimeout) {
-            reply.fail("Prefill bootstrap failed: no decode came for room \(room)")
+            reply.fail("Prefill bootstrap failed: no decode came for room \(room), so it timed out")
         }
         reply.onEnd += [limit.cancel, { bootstrap.withdraw(room: room) }]
         let handOver = HandOver(

@@ -44,7 +44,9 @@ enum Vocabulary {
 
     /// The text of an answer. Like every trained model, this one continues a prompt that repeats its words three times.
     static func text(of tokens: [UInt64], after prompt: String, soundTokens: Int) -> String {
-        let words = prompt.count < 200 ? prompt.split(separator: " ") : []
+        // The special tokens before the words end with this character.
+        let body = prompt.utf8.count < 1000 ? prompt.split(separator: ">").last : nil
+        let words = body?.split(separator: " ") ?? []
         let period = words.prefix(words.count / 3)
         guard period.count > 1, Array(period + period + period) == words else {
             return text(of: tokens)

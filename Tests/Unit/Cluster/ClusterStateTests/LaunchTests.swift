@@ -116,7 +116,8 @@ import Testing
         state.take(.restart(router, .atOnce))
         for group in [Self.prefill, Self.decode] {
             #expect(wait(of: router)?.reason == group.role.map { .waits(.role($0)) })
-            seen.instances[state.record(of: group).id, default: InstanceFacts()].answers = .yes
+            seen.instances[state.record(of: group).id, default: InstanceFacts()].verdict = .serving(
+                steadyFor: nil, tests: .unknown)
         }
         #expect(wait(of: router) == nil)
     }
@@ -216,8 +217,8 @@ import Testing
         state.update(state.record(of: Self.decode).id) { $0.hasPassed = true }
         for (seconds, failures, due) in [(299, 1, Duration.seconds(1)), (300, 0, nil), (0, 0, nil)]
         {
-            seen.instances[state.record(of: Self.decode).id, default: InstanceFacts()].healthyFor =
-                .seconds(seconds)
+            seen.instances[state.record(of: Self.decode).id, default: InstanceFacts()].verdict =
+                .serving(steadyFor: .seconds(seconds), tests: .unknown)
             #expect(wait() == nil)
             #expect(state.record(of: Self.decode).failures == failures && dueIn == due)
         }

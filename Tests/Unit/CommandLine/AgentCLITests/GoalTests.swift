@@ -121,9 +121,11 @@ import Testing
 
     @Test func `a change is not done before its first right answer`() {
         var now = status()
-        now.groups[0].tests = .failing
+        now.groups[0].tests = .unverified
+        now.groups[0].unverified = "nonsense"
         #expect(pending(RolloutGoal(), now) == ["decode-0?"])
         now.groups[0].tests = .passed
+        now.groups[0].unverified = nil
         #expect(pending(RolloutGoal(), now) == [])
     }
 

@@ -57,7 +57,7 @@ enum StatusSamples {
                     ($0.rawValue, $0 == cause ? 90.0 : $0 == .firstStart ? 380 : 0)
                 }))
 
-        service.describe(at: now)
+        service.describe([], at: now)
         return service
     }
 

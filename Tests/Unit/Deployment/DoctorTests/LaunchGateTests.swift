@@ -125,9 +125,9 @@ import Testing
     }
 
     @Test(arguments: [
-        ("0.5.16", ["1.0.8", "1.1.2"], Severity.ok), ("0.5.16", ["1.1.3", "1.1.3"], .warning),
-        ("0.5.17", ["1.1.3", "1.3.0"], .ok), ("0.5.17", ["1.1.2", "1.1.3"], .error),
-        ("0.5.17", ["0.0.0.dev1", "1.1.3"], .ok),
+        ("0.5.16", ["1.0.8", "1.1.2"], Severity.info), ("0.5.16", ["1.1.3", "1.1.3"], .warning),
+        ("0.5.17", ["1.1.3", "1.3.0"], .info), ("0.5.17", ["1.1.2", "1.1.3"], .error),
+        ("0.5.17", ["0.0.0.dev1", "1.1.3"], .info),
     ])
     func `only versions of MemFabric that cannot find each other prevent a launch`(
         sglang: String, memfabric: [String], severity: Severity

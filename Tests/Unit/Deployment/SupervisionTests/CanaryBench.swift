@@ -32,12 +32,22 @@ struct CanaryBench {
         case rejectsDrafts
         /// Its HTTP server takes connections, and answers nothing.
         case silent
+        /// It is healthy, and its users get tokens. The test waits in a place that no sign shows.
+        case holdsTest
+        /// It is healthy, and turns the test away because its queue is full.
+        case overflows
     }
 
     static let ranks = 4
 
     var engines: [CanaryEngine]
     var hasCounters = true
+    /// False if `/v1/loads` fails.
+    var hasSnapshots = true
+    /// The group whose processes tokenize, compile or write.
+    var working: String?
+    /// The measured load of each group.
+    var load: Duration?
     /// The speed of prefill. A pass has up to 16384 tokens.
     var tokensPerSecond = 32768
     /// The speed of decode. It renews its snapshot after 15 steps.
@@ -46,6 +56,7 @@ struct CanaryBench {
     private(set) var verdicts = Verdicts()
     private(set) var second = 1000
     private(set) var calls: [CanaryCall] = []
+
     private var conditions: [GroupName: (condition: Condition, since: Int)] = [:]
     private var open: [(call: CanaryCall, since: Int)] = []
 
@@ -53,7 +64,7 @@ struct CanaryBench {
         engines = groups.map {
             var engine = CanaryEngine(
                 ShardID(group: GroupName($0), generation: Generation(1), rank: .master))
-            engine.chunkTokens = 16384
+            engine.shape.chunkTokens = 16384
             return engine
         }
     }
@@ -63,6 +74,7 @@ struct CanaryBench {
     mutating func set(_ group: String, _ condition: Condition?) {
         conditions[GroupName(group)] = condition.map { ($0, second) }
         for index in engines.indices where engines[index].shard.group.name == group {
+            engines[index].failsProbe = condition == .silent
             let processes = BlockedProcesses(stopped: condition == .stopped ? [.init(7)] : [])
             engines[index].blocked = processes.map {
                 .blocked(RankPlace(.master, on: NodeID("n1")), $0)
@@ -73,6 +85,25 @@ struct CanaryBench {
     /// The groups that fail their tests now.
     var failing: [String: CanaryFinding] {
         engines.reduce(into: [:]) { $0[$1.shard.group.name] = verdicts[$1.shard].finding }
+    }
+
+    /// The groups that must end now.
+    var ending: [String] {
+        engines.map(\.shard).filter { verdicts[$0].endsGroup(load: load) }.map(\.group.name)
+    }
+
+    /// Runs until a group must end. Nil if none must within an hour.
+    mutating func secondsUntilEnd() -> Int? {
+        (1...3600).first { _ in
+            run(1)
+            return !ending.isEmpty
+        }
+    }
+
+    func report(of group: String) -> TestReport? {
+        engines.first { $0.shard.group.name == group }.map {
+            verdicts.report(of: $0.shard, hasPassed: $0.isTestable)
+        }
     }
 
     subscript(group: String) -> Health {
@@ -89,9 +120,13 @@ struct CanaryBench {
             let wall = WallTime(millisecondsSinceEpoch: Int64(second) * 1000)
             open = open.compactMap { call, since in
                 guard let answer = answer(call, after: second - since) else { return (call, since) }
+
                 return canary.answered(answer, at: now, wall: wall).map { ($0, second) }
             }
             for index in engines.indices {
+                if engines[index].shard.group.name == working {
+                    engines[index].processWork = second
+                }
                 guard let answers = canary.rightAnswers[engines[index].revision] else { continue }
                 (engines[index].rightAnswers, engines[index].isTestable) = (answers, true)
             }
@@ -112,6 +147,7 @@ struct CanaryBench {
         let route = call.route
         var answer = CanaryAnswer(to: call)
         (answer.prefill.reply, answer.generator.reply) = replies(to: call)
+        answer.generator.isOverloaded = self[route.generator] == .overflows
         let isLate = answer.generator.reply == nil
         guard !isLate || .seconds(seconds) >= call.wait else { return nil }
         for engine in route.engines where !route.isEntry {
@@ -129,13 +165,14 @@ struct CanaryBench {
 
     private func replies(to call: CanaryCall) -> (CanaryAnswer.Reply?, CanaryAnswer.Reply?) {
         let (done, rank) = (CanaryAnswer.Reply.answered("x"), call.rank ?? 0)
-        var text = TestQuestion.all[call.question].prompt
+        var text = TestQuestion.all[call.question].prompt()
         // A router passes the request to all engines in turn.
         for side in call.route.isEntry ? engines.map(\.shard) : call.route.engines {
             switch self[side] {
             case .losesRequests, .frozen, .stopped, .silent, .stuckTransfers, .longPasses, .full,
-                .awaitsPrefill, .slowNetwork:
+                .awaitsPrefill, .slowNetwork, .holdsTest:
                 return (nil, nil)
+            case .overflows: return (nil, .refused("HTTP 503"))
             case .frozenDetokenizer: return (done, nil)
             case .cutOff: return (nil, .unreachable("no connection"))
             case .bans(rank): return (.failed("HTTP 500"), .failed("HTTP 500"))
@@ -151,33 +188,47 @@ struct CanaryBench {
         return (done, .answered(text))
     }
 
+    /// Prefill computes nothing while no decode group takes requests.
+    private var decodeHangsSince: Int? {
+        let decodes = engines.map(\.shard).filter { $0.group.role == .decode }
+        guard decodes.allSatisfy({ [.frozen, .silent].contains(self[$0]) }) else { return nil }
+        return decodes.compactMap { conditions[$0.group]?.since }.max()
+    }
+
     private func signs(of shard: ShardID, holds: Bool, at time: Int) -> EngineSigns {
         let (condition, since) = conditions[shard.group] ?? (.slow(factor: 1), 0)
         var (rank, clock, output) = (EngineSigns.Rank(), time, time)
         var (factor, accepted) = (1, time * 1200)
         (rank.limit, rank.held) = (8, holds ? 1 : 0)
         switch condition {
-        case .losesRequests: rank.held = 0
+        case .losesRequests: (rank.held, output) = (0, since)
         case .frozen, .stopped: (clock, output) = (min(time, since), since)
         case .frozenDetokenizer(let isFull):
             (rank.running, rank.queued, output) = (3, isFull ? 5 : 0, since)
         case .stuckTransfers:
             (rank.sending, rank.usedTokens, output) = (time - since + 1, 9000, since)
         case .slowNetwork: (rank.sending, rank.usedTokens) = (9, 9000)
-        case .longPasses(let length): clock = time - max(time - since, 0) % length
-        case .full: (rank.running, rank.queued) = (8, 30)
-        case .awaitsPrefill: rank.queued = 30
+        case .longPasses(let length):
+            (clock, output) = (time - max(time - since, 0) % length, since)
+        case .holdsTest: rank.running = 1
+        case .full, .overflows: (rank.running, rank.queued) = (8, 30)
+        case .awaitsPrefill: (rank.queued, output) = (30, since)
         case .slow(let times): factor = times
         case .rejectsDrafts: accepted = since * 1200 + (time - since) * 410
         default: break
         }
         if shard.group.role == .decode { clock -= clock % max(15 / stepsPerSecond, 1) }
-        let work = condition == .awaitsPrefill ? since : clock
+        rank.held += rank.queued
+        var work = [.awaitsPrefill, .losesRequests].contains(condition) ? since : clock
+        if shard.group.role == .prefill, let idleSince = decodeHangsSince {
+            (work, output) = (idleSince, idleSince)
+        }
         let micros = (since + (work - since) * factor) * 1_000_000
+        let healthChecks = shard.group.role == .prefill ? clock / 30 : 0
         rank.timestamp = clock * 1000
         if hasCounters {
             rank.prefill = .init(
-                steps: work * 2, units: work * tokensPerSecond, microseconds: micros)
+                steps: work * 2, units: work * tokensPerSecond + healthChecks, microseconds: micros)
             if shard.group.role != .prefill {
                 rank.decode = .init(
                     steps: work * stepsPerSecond, units: work * 400, microseconds: micros)
@@ -186,9 +237,18 @@ struct CanaryBench {
         }
         let count = shard.group.role == .prefill ? 1 : Self.ranks
         return EngineSigns(
-            (0..<count).map { number in
+            (0..<(hasSnapshots ? count : 0)).map { number in
                 rank.number = number
                 return rank
             }, output: output)
+    }
+}
+
+extension Health {
+    func endsGroup(load: Duration? = nil) -> Bool {
+        var view = GroupView(ranks: [])
+        view.health = self
+        view.load = load
+        return view.mustEndForTests(Timing(), awaitsNetwork: false)
     }
 }

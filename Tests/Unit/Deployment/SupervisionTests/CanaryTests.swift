@@ -48,6 +48,7 @@ private let mixed = ["mixed-0", "mixed-1"]
             (three, "decode-0", .losesRequests, .neverScheduled),
             (three, "decode-0", .says("a b"), .failsWithAll),
             (two, "decode-1", .says("a b"), .otherServes),
+            (two, "decode-1", .frozen, .frozen),
             (two, "decode-1", .slow(factor: 8), .alone),
             (mixed, "mixed-1", .frozen, .frozen),
             (mixed, "mixed-1", .says(""), .alone),
@@ -62,7 +63,7 @@ private let mixed = ["mixed-0", "mixed-1"]
             bench.set(group, fault)
             #expect(bench.run(30) == [group], "phase \(phase)")
             #expect(bench.run(70) == [group] && bench.failing[group]?.evidence == evidence)
-            guard case .failing(_, let time) = bench[group] else { return #expect(Bool(false)) }
+            guard case .failing(_, let time, _) = bench[group] else { return #expect(Bool(false)) }
             #expect(time >= Timing().unresponsiveAfter)
             bench.set(group, nil)
             bench.run(30)
@@ -87,13 +88,13 @@ private let mixed = ["mixed-0", "mixed-1"]
         var bench = serving(pair)
         bench.set("prefill-0", .bans(rank: 2))
         bench.engines[1].failingRanks = [2]
-        #expect(bench.run(8) == ["prefill-0"])
+        #expect(bench.run(15) == ["prefill-0"])
     }
 
     @Test(
         arguments: [
             [("prefill-0", .longPasses(36))], [("prefill-0", .full)],
-            [("decode-0", .full)],
+            [("decode-0", .full)], [("decode-0", .holdsTest)], [("prefill-0", .holdsTest)],
             [("prefill-0", .slowNetwork)], [("prefill-0", .slow(factor: 3))],
             [("decode-0", .slow(factor: 8))],
             [("prefill-0", .longPasses(13)), ("decode-0", .awaitsPrefill)],
@@ -125,7 +126,7 @@ private let mixed = ["mixed-0", "mixed-1"]
         bench.run(200)
         bench.set("decode-0", .stopped)
         bench.run(18)
-        guard case .failing(_, let time) = bench["decode-0"] else { return #expect(Bool(false)) }
+        guard case .failing(_, _, let time) = bench["decode-0"] else { return #expect(Bool(false)) }
         #expect(time < Timing().unresponsiveAfter / 2)
     }
 
@@ -135,7 +136,9 @@ private let mixed = ["mixed-0", "mixed-1"]
         bench.run(50)
         bench.engines.removeFirst()
         bench.run(30)
-        guard case .failing(_, let time) = bench["prefill-1"] else { return #expect(Bool(false)) }
+        guard case .failing(_, _, let time) = bench["prefill-1"] else {
+            return #expect(Bool(false))
+        }
         #expect(time >= Timing().unresponsiveAfter)
     }
 
@@ -164,16 +167,9 @@ private let mixed = ["mixed-0", "mixed-1"]
         #expect(bench.run(60) == ["router"])
     }
 
-    @Test(arguments: [.losesRequests, .says(""), .refuses] as [CanaryBench.Condition])
-    func `a deployment that has never passed gets only a warning`(fault: CanaryBench.Condition) {
+    @Test func `a model with random weights is compared with its first answers`() {
         var bench = CanaryBench(pair)
-        bench.set("decode-0", fault)
-        #expect(bench.run(600) == [] && bench["decode-0"] == .unknown)
-        #expect(bench.verdicts.warnings.map(\.text).first?.contains("restart nothing") == true)
-    }
-
-    @Test func `a model that knows no answer is compared with its first ones`() {
-        var bench = CanaryBench(pair)
+        for index in pair.indices { bench.engines[index].hasRandomWeights = true }
         bench.set("prefill-0", .says("w1 w2 w3 w4"))
         #expect(bench.run(5) == [] && bench.verdicts.warnings.isEmpty)
         bench.set("prefill-0", .says("W1, w2 w3 w9"))
@@ -184,6 +180,7 @@ private let mixed = ["mixed-0", "mixed-1"]
 
     @Test func `answers that always vary are a warning`() {
         var bench = CanaryBench(pair)
+        for index in pair.indices { bench.engines[index].hasRandomWeights = true }
         bench.set("decode-0", .varies)
         #expect(bench.run(300) == [])
         #expect(bench.verdicts.warnings == [.unknownAnswers(areStable: false)])
@@ -202,9 +199,9 @@ private let mixed = ["mixed-0", "mixed-1"]
         var bench = serving(pair)
         bench.set("decode-0", .silent)
         bench.forget()
-        #expect(bench.run(25) == [] && bench.run(85) == ["decode-0"])
-        guard case .failing(_, let time) = bench["decode-0"] else { return #expect(Bool(false)) }
-        #expect(time >= Timing().unresponsiveAfter)
+
+        #expect(bench.run(25) == ["decode-0"])
+        #expect((270...330).contains(bench.secondsUntilEnd() ?? 0))
     }
 
     @Test func `the time behind users does not count against a group`() {
@@ -213,7 +210,7 @@ private let mixed = ["mixed-0", "mixed-1"]
         bench.run(20)
         bench.set("decode-0", .full)
         bench.run(300)
-        guard case .failing(_, let time) = bench["decode-0"] else { return #expect(Bool(false)) }
+        guard case .failing(_, _, let time) = bench["decode-0"] else { return #expect(Bool(false)) }
         #expect(time < .seconds(20))
     }
 

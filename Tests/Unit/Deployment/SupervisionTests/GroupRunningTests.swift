@@ -142,7 +142,7 @@ import Testing
         var group = GroupDriver()
         group.view.hasServed = true
         group.view.load = .seconds(360)
-        group.set(0, .unresponsive, reason: .silence)
+        group.set(0, .unresponsive, reason: .probesFail(for: .seconds(60), .unreachable("timeout")))
         #expect(group.decide().end == nil)
         #expect(group.decide(after: .seconds(89)).end == nil)
         #expect(group.decide(after: .seconds(1)).end != nil)
@@ -191,6 +191,7 @@ import Testing
         group.view.health = health
         group.set(
             0, .unresponsive, reason: .servesOnlyInLog(for: .seconds(60), .starting("HTTP 503")))
-        #expect((group.decide().end == nil) == (health == .busy))
+        #expect(group.decide().end == nil && group.decide(after: .seconds(239)).end == nil)
+        #expect((group.decide(after: .seconds(1)).end == nil) == (health == .busy))
     }
 }

@@ -43,7 +43,7 @@ import Testing
         #expect(shard.report.progress?.phase == .ready)
     }
 
-    @Test func `progress is reported only while the shard loads`() {
+    @Test func `progress is reported during the load and after it`() {
         var shard = ShardDriver(rank: 1)
         let progress = LoadingProgress(phase: .weights, steps: .init(done: 3, total: 9), moves: 4)
         shard.take(.begin, .prepared(obstacle: nil), .progressed(progress))
@@ -178,7 +178,7 @@ import Testing
         var (loading, ready) = (ShardDriver.loading(rank: 1), ShardDriver.ready())
         loading.take(.worked)
         ready.take(.worked)
-        #expect(loading.report.work == 1 && ready.report.work == 0)
+        #expect(loading.report.work == 1 && ready.report.work == 1)
     }
 
     /// For example, the engine hangs while its agent restarts.

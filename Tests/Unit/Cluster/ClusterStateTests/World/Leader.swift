@@ -129,12 +129,11 @@ struct Leader {
         }
         machines[instance.id] = machine
         if let due = machine.nextDeadline { look(at: due - .zero) }
-        facts.health = view.health
-        facts.awaitsNetwork = judgement.awaitsNetwork
-        facts.answers =
-            judgement.answers == .unknown && !instance.hasServed ? .no : judgement.answers
-        facts.healthyFor = judgement.healthySince.map { world.instant - $0 }
-        facts.failure = judgement.end.map { (diagnosed($0, instance, world), nil) }
+        facts.verdict = judgement.verdict(on: view, at: world.instant)
+        if facts.verdict == .unknown, !instance.hasServed { facts.verdict = .down }
+        if let end = judgement.end, facts.verdict.finding == nil {
+            facts.verdict = .failed(diagnosed(end, instance, world), at: nil)
+        }
         if instance.role == .router {
             let urls = (world.engines[instance.id]?.workers ?? []).compactMap {
                 world.engines[$0].map { PlannedWorker($0.assignment).url }

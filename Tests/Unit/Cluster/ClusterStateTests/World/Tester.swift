@@ -49,8 +49,8 @@ struct Tester {
             switch verdicts[instance.shard(.master)] {
             case .sound: return !world.works(instance.id)
             case .busy: return true
-            case .failing(let finding, _): return !finding.isSlow || !instance.takesTraffic
-            case .unknown: return false
+            case .failing(let finding, _, _): return !finding.isSlow || !instance.takesTraffic
+            case .unknown, .neverAnswered: return false
             }
         }
         if isChanging { changedAt = world.now }

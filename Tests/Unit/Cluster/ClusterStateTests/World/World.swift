@@ -206,7 +206,7 @@ struct World {
                 withheld = decision.withheld
                 guard let decided = decision.next else {
                     let told = state.instances.filter {
-                        $0.takesTraffic && $0.role.isEngine && seen[$0].answers == .yes
+                        $0.takesTraffic && $0.role.isEngine && seen[$0].verdict.answers == .yes
                     }
                     return client.judgeClaim(told.map(\.id), in: self)
                 }

@@ -1,0 +1,101 @@
+// What the verdict knows about one engine: the facts from the agents, and the readings of the engine itself.
+
+import Profiles
+public import Base
+
+/// An engine or a router that has served, as the leader knows it.
+public struct CanaryEngine: Codable, Hashable, Sendable {
+    /// Its rank 0.
+    public let shard: ShardID
+    public var revision: UInt64 = 0
+    /// The right answer to each ``TestQuestion``; empty where it is not known.
+    public var rightAnswers: [TestQuestion.Gist] = []
+    /// Whether its model knows no answer, so that its own first answers count as right.
+    public var hasRandomWeights = false
+    /// Whether its revision or an earlier one has answered a test. If not, the tests may be what is wrong.
+    public var isTestable = false
+    /// Whether it must pass before it gets requests, or before its revision may stay.
+    public var awaitsTest = false
+    public var shape = PassShape()
+    public var blocked: CanaryFinding.Evidence?
+    public var failsProbe = false
+    /// The DP ranks whose transfers have just failed, or for which it was ejected.
+    public var failingRanks: [Int] = []
+    /// Whether the last reading of its metrics has shown new output for users.
+    public var answersUsers = false
+    /// Rises while its processes tokenize, compile or write files. Nil while an agent of the group is away.
+    public var processWork: Int? = 0
+
+    public init(_ shard: ShardID) { self.shard = shard }
+
+    var role: Role { shard.group.role ?? .mixed }
+
+    var isStopped: Bool {
+        if case .blocked(_, let processes) = blocked { processes.areStopped } else { false }
+    }
+}
+
+/// What the arguments of an engine say about its passes of prompts.
+public struct PassShape: Codable, Hashable, Sendable {
+    /// The most tokens of prompts in one pass.
+    public var chunkTokens = 0
+    public var pipelineStages = 1
+    /// The ranks among which context parallelism splits a prompt.
+    public var contextRanks = 1
+    /// The tokens in one page of the cache. The default is that of SGLang on NPUs.
+    public var pageTokens = 128
+
+    public init() {}
+}
+
+/// An engine with its readings.
+struct Subject: Hashable, Sendable {
+    /// A node looks at the processes every 5 s. One look without work may be chance.
+    private static let processMemory = Duration.seconds(12)
+
+    private(set) var engine: CanaryEngine
+    var progress: EngineProgress
+    /// When it last had a route.
+    var routedAt: Instant?
+    var passes = 0
+    private(set) var processesWorkedAt: Instant?
+    private var answeredUsersAt: Instant?
+
+    init(_ engine: CanaryEngine) {
+        self.engine = engine
+        progress = EngineProgress(engine.role)
+    }
+
+    mutating func update(to new: CanaryEngine, at now: Instant) {
+        if let before = engine.processWork, let after = new.processWork, after > before {
+            processesWorkedAt = now
+        }
+        if new.answersUsers { answeredUsersAt = now }
+        engine = new
+    }
+
+    var hasPassed: Bool { passes > 0 }
+
+    func processesWork(at now: Instant) -> Bool {
+        processesWorkedAt.map { now - $0 <= Self.processMemory } ?? false
+    }
+
+    func hasAnsweredUsers(within time: Duration, at now: Instant) -> Bool {
+        answeredUsersAt.map { now - $0 <= time } ?? false
+    }
+
+    /// Whether the snapshots stand still for longer than any pass or transfer takes.
+    var isFrozen: Bool {
+        // A pipelined prefill engine does not renew its snapshot while it only sends.
+        let sendTime = engine.role == .prefill ? progress.sendTime : .zero
+        return progress.stillFor > progress.stillLimit(chunkTokens: engine.shape.chunkTokens)
+            + sendTime
+    }
+
+    /// Whether the engine as a whole is in a pass, or has ended a pass or a transfer since `horizon`.
+    func advances(since horizon: Instant) -> Bool {
+        if progress.hasOutput(since: horizon) { return true }
+        if engine.isStopped || isFrozen { return false }
+        return progress.isInPass || progress.isSending || progress.hasComputed(since: horizon)
+    }
+}

@@ -1,0 +1,201 @@
+// Judges a test that has no answer yet. SGLang has more healthy waits than any list could name. So this file does not ask
+// why the test waits. It asks what shows that an engine does no work, and without such evidence the test goes on waiting.
+
+import Base
+
+/// What an engine does while a test waits for it.
+enum Activity: Comparable, Hashable, Sendable {
+    /// It has a request, no token leaves it, and nothing works.
+    case stalled
+    /// No token leaves it. But something works, or its signs cannot be read.
+    case unclear
+    /// Tokens reach its users, or its passes advance.
+    case advances
+}
+
+/// One late test, with the newest readings of its engines.
+struct LateTest {
+    /// The judgement of one engine.
+    struct Side {
+        let subject: Subject
+        /// What the engine itself does.
+        let own: Activity
+        /// What speaks against it, unless it advances.
+        var evidence = CanaryFinding.Evidence.unexplained
+        /// What the engines do for which it may wait. Nil if it waits for none.
+        var awaited: Activity?
+        /// False if a sign is missing that could show work.
+        var isConclusive = true
+
+        var shard: ShardID { subject.engine.shard }
+        var activity: Activity { max(own, awaited ?? own) }
+    }
+
+    let answer: CanaryAnswer
+    let test: RouteTest
+    let prefill: Subject?
+    let generator: Subject
+    /// The engines through which a later test has passed, with another partner. Their queues do not hold this one.
+    let overtaken: [ShardID]
+    /// The other prefill groups. Their prompts may fill the cache of decode.
+    let otherPrefills: Activity
+    let now: Instant
+
+    /// Work counts for two examinations of the test.
+    private var horizon: Instant { now + (.zero - RouteTest.nextWait * 2) }
+    private var rank: EngineSigns.Rank? { answer.generator.signs?[answer.call.rank] }
+
+    /// The engines that have not replied.
+    var sides: [Side] {
+        var last = judge(generator)
+        guard let prefill, answer.prefill.reply == nil else { return [last] }
+        var first = judge(prefill)
+        guard answer.generator.reply == nil else { return [first] }
+        last.awaited = activity(awaitedBy: last, prefill: first.own)
+        if mayWaitForDecode(first) { first.awaited = last.activity }
+        // An engine may have several tokenizers, so a later test can pass the one that holds this test.
+        if first.awaited == nil, first.evidence == .unexplained, generator.processesWork(at: now) {
+            first.awaited = .unclear
+        }
+        if last.awaited == nil, last.evidence == .unexplained, prefill.processesWork(at: now) {
+            last.awaited = .unclear
+        }
+        return [first, last]
+    }
+
+    // MARK: - One engine
+
+    private func judge(_ subject: Subject) -> Side {
+        let engine = subject.engine
+        if engine.isStopped, let blocked = engine.blocked {
+            return Side(subject: subject, own: .stalled, evidence: blocked)
+        }
+        guard isReadable(subject) else { return judgeUnreadable(subject) }
+        guard let evidence = evidence(against: subject) else {
+            return Side(subject: subject, own: .advances)
+        }
+        // Passes without output may also serve requests that the metrics leave out.
+        let isConclusive =
+            evidence != .alone || test.isAnswerOverdue && answer.generator.signs?.output != nil
+        return Side(
+            subject: subject, own: mayWork(subject, despite: evidence) ? .unclear : .stalled,
+            evidence: evidence,
+            isConclusive: isConclusive && engine.processWork != nil)
+    }
+
+    private func judgeUnreadable(_ subject: Subject) -> Side {
+        let progress = subject.progress
+        if subject.engine.answersUsers || progress.hasOutput(since: horizon)
+            || progress.hasComputed(since: horizon)
+        {
+            return Side(subject: subject, own: .advances)
+        }
+        let isSilent = subject.engine.failsProbe
+        return Side(
+            subject: subject,
+            own: isSilent && !subject.processesWork(at: now) ? .stalled : .unclear,
+            evidence: isSilent ? .unreachable : .unexplained, isConclusive: false)
+    }
+
+    /// What shows that the engine does nothing for this test. Nil if it advances.
+    private func evidence(against subject: Subject) -> CanaryFinding.Evidence? {
+        let progress = subject.progress
+        let isPrefill = subject.engine.role == .prefill
+        let computes = progress.hasComputed(
+            since: horizon, rank: isPrefill ? nil : answer.call.rank)
+        // The output is that of all DP ranks. It counts unless the counters show that this one stands still.
+        let mayCompute = isPrefill || computes || progress.isStill || progress.isBlind
+        if progress.hasOutput(since: horizon), mayCompute {
+            return nil
+        }
+        if subject.isFrozen { return subject.engine.blocked ?? .frozen }
+        guard isPrefill else {
+            if isEmpty(subject) { return .neverScheduled }
+            if test.isAnswerOverdue || progress.losesOutput { return .alone }
+            return computes || progress.isInPass ? nil : .unexplained
+        }
+        if progress.isInPass || progress.isSending { return nil }
+        if answer.generator.reply != nil || progress.losesTransfers { return .unexplained }
+        if computes { return nil }
+        return isEmpty(subject) ? .neverScheduled : .unexplained
+    }
+
+    /// Whether something works in an engine that does not advance, or may work unseen.
+    private func mayWork(_ subject: Subject, despite evidence: CanaryFinding.Evidence) -> Bool {
+        if subject.progress.isBlind || subject.processesWork(at: now) { return true }
+        guard evidence == .unexplained, subject.engine.role != .prefill else { return false }
+        // It shows within seconds whether the engine is frozen.
+        if subject.progress.isStill { return test.trouble == nil }
+        // The DP ranks make their passes together, so one may wait for the others.
+        return rank?.queued != 0 && subject.advances(since: horizon)
+    }
+
+    private func isReadable(_ subject: Subject) -> Bool {
+        answer[subject.engine.shard].signs?.ranks.isEmpty == false
+    }
+
+    /// Whether the snapshot is so new that it must show the test.
+    private func isCurrent(_ subject: Subject) -> Bool {
+        guard isReadable(subject), let renewed = subject.progress.stillSince else { return false }
+        return renewed - test.waitsSince >= RouteTest.nextWait
+    }
+
+    /// Whether the schedulers that should have the test have no request at all.
+    private func isEmpty(_ subject: Subject) -> Bool {
+        guard isCurrent(subject), subject.progress.showsAllRequests else { return false }
+        guard subject.engine.role == .prefill else { return rank?.held == 0 && rank?.running == 0 }
+        let ranks = answer.prefill.signs?.ranks ?? []
+        return ranks.allSatisfy { $0.held == 0 && $0.sending == 0 && $0.usedTokens == 0 }
+    }
+
+    // MARK: - Waits between the engines
+
+    /// Prefill begins only when decode has reserved room. Before SGLang 0.5.19, its snapshot stands still meanwhile.
+    private func mayWaitForDecode(_ side: Side) -> Bool {
+        if side.subject.engine.isStopped || side.evidence == .neverScheduled { return false }
+        if overtaken.contains(generator.engine.shard) { return false }
+        guard let rank, isCurrent(generator), !generator.processesWork(at: now) else { return true }
+        let hasReservedRoom = rank.queued == 0 && rank.held > 0
+        return !hasReservedRoom
+    }
+
+    /// Decode waits for the cache of the test, and before that for the caches of the prompts that fill its room.
+    private func activity(awaitedBy side: Side, prefill own: Activity) -> Activity? {
+        if generator.engine.isStopped
+            || [.neverScheduled, .alone, .unreachable].contains(side.evidence)
+        {
+            return nil
+        }
+        if generator.isFrozen, generator.progress.signs?.hasRunning == true { return nil }
+        let all = max(own, otherPrefills)
+        guard let rank, rank.queued > 0 else {
+            if overtaken.contains(answer.call.route.sender) { return nil }
+            return isCurrent(generator) || !generator.progress.isBlind ? own : all
+        }
+        let awaitsNoCache = rank.held == rank.queued && !generator.progress.isStill
+        return awaitsNoCache ? min(all, .unclear) : all
+    }
+}
+
+extension [LateTest.Side] {
+    /// The test needs all its engines, so the least active one counts.
+    var activity: Activity { map(\.activity).min() ?? .advances }
+
+    /// The engine for which the test waits. Decode comes first, because its queue also holds back prefill.
+    func holder(isQueuedInDecode: Bool) -> LateTest.Side? {
+        let active = filter { $0.own == activity }
+        return (isQueuedInDecode ? active.last : active.first) ?? last
+    }
+
+    /// The engine whose signs show the fault. Nil if those of both do, or those of neither.
+    var suspect: LateTest.Side? {
+        if let stopped = first(where: \.subject.engine.isStopped) { return stopped }
+        let faulty = filter { $0.activity == activity && $0.evidence != .unexplained }
+        let independent = faulty.filter { $0.awaited == nil }
+        let suspects = independent.isEmpty ? faulty : independent
+        if suspects.count == 1 { return suspects.first }
+        return suspects.filter(\.subject.isFrozen).max {
+            $0.subject.progress.stillFor < $1.subject.progress.stillFor
+        }
+    }
+}

@@ -1,0 +1,144 @@
+// What ends an engine that is alive, and what is said about one that has never worked. Protocols/health.md has the table.
+
+import Base
+import Supervision
+import Testing
+
+private let pair = ["prefill-0", "decode-0"]
+
+@Suite struct BurdenOfProofTests {
+    private func serving(_ groups: [String] = pair) -> CanaryBench {
+        var bench = CanaryBench(groups)
+        #expect(bench.run(60) == [])
+        return bench
+    }
+
+    @Test(
+        arguments: [
+            (.says("a b"), false, 1200, 60), (.frozen, false, 20, 60), (.frozen, false, 1200, 300),
+            (.stopped, true, 20, 60),
+            (.losesRequests, false, 400, 100), (.frozen, true, 20, 300),
+            (.frozen, true, 1200, 1200), (.losesRequests, true, 20, 300),
+            (.silent, false, 20, 300), (.silent, true, 600, 600),
+        ] as [(CanaryBench.Condition, Bool, Int, Int)], ["prefill-0", "decode-0", "mixed-0"])
+    func `the weaker the evidence, the later a group ends`(
+        row: (CanaryBench.Condition, Bool, Int, Int), group: String
+    ) throws {
+        let (fault, processesWork, loadSeconds, earliest) = row
+        var bench = serving(pair.contains(group) ? pair : [group])
+        bench.load = .seconds(loadSeconds)
+        bench.working = processesWork ? group : nil
+        bench.set(group, fault)
+        let seconds = bench.secondsUntilEnd() ?? 0
+        #expect((earliest...earliest + 40).contains(seconds) && bench.ending == [group])
+    }
+
+    @Test(arguments: [.frozen, .losesRequests, .silent] as [CanaryBench.Condition], pair)
+    func `a stall in which processes work is no outage`(stall: CanaryBench.Condition, group: String)
+    {
+        var bench = serving()
+        bench.working = group
+        bench.set(group, stall)
+        #expect(bench.run(280) == [] && bench.report(of: group)?.delay == .processesWork)
+        bench.set(group, nil)
+        #expect(bench.run(60) == [] && bench.report(of: group)?.delay == nil)
+    }
+
+    @Test(arguments: [.full, .holdsTest, .overflows] as [CanaryBench.Condition], [true, false])
+    func `an engine whose users get tokens is saturated, and never ends`(
+        wait: CanaryBench.Condition, hasSnapshots: Bool
+    ) {
+        var bench = serving(["mixed-0"])
+        bench.hasSnapshots = hasSnapshots
+        bench.set("mixed-0", wait)
+        #expect(bench.run(4000) == [] && bench.report(of: "mixed-0")?.delay == .saturated)
+    }
+
+    @Test func `an old prefill that shows no request may wait for a full decode`() {
+        var bench = CanaryBench(pair)
+        bench.hasCounters = false
+        bench.run(60)
+        bench.set("prefill-0", .losesRequests)
+        bench.set("decode-0", .full)
+        #expect(bench.run(1000) == [])
+    }
+
+    @Test func `a stall is no proof while an agent of the group is away`() {
+        var bench = serving()
+        bench.engines[1].processWork = nil
+        bench.set("decode-0", .frozen)
+        #expect((300...340).contains(bench.secondsUntilEnd() ?? 0))
+    }
+
+    @Test func `errors that have passed do not turn a backlog into an outage`() {
+        var bench = serving()
+        bench.engines[1].failingRanks = [2]
+        bench.set("prefill-0", .bans(rank: 2))
+        #expect(bench.run(20) == ["prefill-0"])
+        bench.engines[1].failingRanks = []
+        bench.set("prefill-0", .full)
+        bench.run(15)
+        #expect(bench.run(600) == [])
+    }
+
+    @Test func `the answers of users overrule the probes of an engine that refuses the tests`() {
+        var bench = serving(["mixed-0"])
+        bench.set("mixed-0", .refuses)
+        #expect(bench.run(30) == [] && !bench["mixed-0"].overrulesProbe)
+        bench.engines[0].answersUsers = true
+        #expect(bench.run(1) == [] && bench["mixed-0"].overrulesProbe)
+    }
+
+    // MARK: - The first start
+
+    @Test(
+        arguments: [
+            (.losesRequests, false, .failing), (.losesRequests, true, .unverified),
+            (.says(""), false, .unverified),
+            (.says("a b"), false, .unverified), (.refuses, false, .unverified),
+            (nil, false, .passed),
+        ] as [(CanaryBench.Condition?, Bool, TestReport.Result)])
+    func `a first start is told as it is, and nothing restarts`(
+        fault: CanaryBench.Condition?, answersUsers: Bool, result: TestReport.Result
+    ) {
+        var bench = CanaryBench(["mixed-0"])
+        bench.engines[0].answersUsers = answersUsers
+        bench.set("mixed-0", fault)
+        #expect(bench.run(30) == [] && bench.report(of: "mixed-0")?.result == result)
+        #expect(bench.run(900) == [] && bench.report(of: "mixed-0")?.result == result)
+        bench.set("mixed-0", nil)
+        #expect(bench.run(40) == [] && bench.report(of: "mixed-0")?.result == .passed)
+    }
+
+    @Test func `a learned answer never ends a group of a trained model`() {
+        var bench = CanaryBench(pair)
+        for index in pair.indices { bench.engines[index].rightAnswers = [["w1", "w2", "w3"]] }
+        bench.set("prefill-0", .says("w1 w2 w3"))
+        #expect(bench.run(60) == [])
+        bench.set("prefill-0", .says("w4 w5 w6"))
+        #expect(bench.run(600) == [])
+    }
+
+    // MARK: - The cost of the tests
+
+    @Test(arguments: [1, 16, 32], TestQuestion.all.indices)
+    func `a prompt has two tokens for each context rank, and is shorter than a page`(
+        ranks: Int, index: Int
+    ) {
+        var shape = PassShape()
+        shape.contextRanks = ranks
+        let question = TestQuestion.all[index]
+        let words = question.prompt(repetitions: question.repetitions(for: shape)).split(
+            separator: " ")
+        #expect((2 * ranks..<shape.pageTokens - 4).contains(words.count))
+    }
+
+    @Test func `while users get answers, tests are rarer, and each names its DP rank`() {
+        var bench = serving(pair + ["router"])
+        for index in pair.indices { bench.engines[index].answersUsers = true }
+        let before = bench.calls.count
+        bench.run(1000)
+        let calls = bench.calls.dropFirst(before)
+        #expect((45...51).contains(calls.count) && calls.allSatisfy { $0.rank != nil })
+    }
+}
