@@ -1,9 +1,10 @@
-"""The two engines. Each says how it starts, which answers are right, and how a KV write fails.
+"""The engines. Each says how it starts, which answers are right, and how a KV write fails.
 
-Both read the times of a pass from GLM_REHEARSAL_PREFILL_SECONDS and GLM_REHEARSAL_TOKEN_SECONDS.
+All read the times of a pass from GLM_REHEARSAL_PREFILL_SECONDS and GLM_REHEARSAL_TOKEN_SECONDS.
 """
 
 import json
+import os
 import re
 import shutil
 import sys
@@ -20,6 +21,7 @@ class Rehearsal:
     """The rehearsal engine, which the agents take for SGLang. `router` is the real `sglang_router` or a stand-in for `sgl-router`."""
 
     name, weights = "rehearsal", "/nonexistent/weights"
+    is_old, settings = False, {}
 
     def __init__(self, router="sglang_router", load_seconds=12):
         self._router = router
@@ -38,7 +40,9 @@ class Rehearsal:
             # Without the packages of its site, this Python has no sglang_router.
             python = f'"{sys.executable}" -S'
             shutil.copy(ROOT / "Tests/Support/StandInRouter/sgl-router", directory / "bin")
-        return f'exec "{PROGRAM}" rehearsal-engine python3', f'PYTHONPATH="{directory}/wheels" exec {python}'
+        # The rehearsal engine cannot run the code that restores secret arguments. It starts without them.
+        engine = f'[ "$1" = -c ] && shift 2 && set -- -m "$@"; exec "{PROGRAM}" rehearsal-engine python3'
+        return engine, f'PYTHONPATH="{directory}/wheels" exec {python}'
 
     def question(self, words, tokens):
         """A single engine outside of the cluster computes the right answer."""
@@ -65,17 +69,20 @@ class SGLang:
 
     name, home = "sglang", ROOT / ".build/real-engine"
     load_seconds = None  # It depends on the machine.
+    is_old, devices, models = False, home / "devices.so", "on_cpu"
 
     def __init__(self, weights="tiny", saves_cpu=True):
         self.weights, self._saves_cpu = str(self.home / weights), saves_cpu
+        self.settings = {"random_weights": weights == "tiny"}
 
     def install(self, cluster):
         self._directory = cluster.directory
         # SGLang takes ranks that share memory for one node, and connects them through 127.0.0.1.
         cluster.wrapper = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs tmpfs /dev/shm && exec "$@"', "-"]
         variables = {
-            "SGLANG_USE_CPU_ENGINE": 1, "SGLANG_CPU_OMP_THREADS_BIND": "0|0", "OMP_NUM_THREADS": 1, "TORCHDYNAMO_DISABLE": 1,
-            "HF_HUB_OFFLINE": 1, "SGLANG_EXTERNAL_MODEL_PACKAGE": "on_cpu", "LD_PRELOAD": self.home / "devices.so",
+            "SGLANG_USE_CPU_ENGINE": 1, "OMP_NUM_THREADS": 1, "TORCHDYNAMO_DISABLE": 1,
+            "SGLANG_CPU_OMP_THREADS_BIND": "${SGLANG_CPU_OMP_THREADS_BIND:-0|0}",
+            "HF_HUB_OFFLINE": 1, "SGLANG_EXTERNAL_MODEL_PACKAGE": self.models, "LD_PRELOAD": self.devices,
             "GLM_LAB_FAILED_WRITE": f"{self._directory}/$GLM_AGENT_GROUP.failed-write"}
         if self._saves_cpu:
             variables["GLM_LAB_SAVES_CPU"] = 1
@@ -94,4 +101,19 @@ class SGLang:
         (self._directory / f"{group['name']}.failed-write").touch()
 
 
-ENGINES = {engine.name: engine for engine in (Rehearsal, SGLang)}
+class OldSGLang(SGLang):
+    """SGLang 0.5. Its /v1/loads answers 500, unless GLM_LAB_OLD_FASTAPI is set."""
+
+    name = "sglang-0.5"
+    is_old, devices, models = True, SGLang.home / "0.5/devices.so", "old_on_cpu"
+
+    def __init__(self, *arguments, **options):
+        super().__init__(*arguments, **options)
+        self.has_old_fastapi = "GLM_LAB_OLD_FASTAPI" in os.environ
+
+    def install(self, cluster):
+        path = f"{self.home}/0.5" + (f":{self.home}/old-fastapi" if self.has_old_fastapi else "")
+        return [f'PYTHONPATH="{path}" {command}' for command in super().install(cluster)]
+
+
+ENGINES = {engine.name: engine for engine in (Rehearsal, SGLang, OldSGLang)}

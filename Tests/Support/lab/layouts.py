@@ -64,7 +64,17 @@ def tiny_role(role, groups, nodes):
     return found | {"arguments": arguments, "environment": TRANSFER}
 
 
-def tiny_profile(layout):
+def old_role(role):
+    """SGLang 0.5 lacks one flag. It demands exactly one list of cores for each TP rank."""
+    arguments = {flag: value for flag, value in role["arguments"].items() if not flag.endswith("-retraction-backup")}
+    cores = {"SGLANG_CPU_OMP_THREADS_BIND": "|".join("0" * arguments.get("--tp-size", 1))}
+    return role | {"arguments": arguments, "environment": role.get("environment", {}) | cores}
+
+
+def tiny_profile(layout, is_old=False):
     """Each node has one device. The profile names no router, because `endpoint` adds two."""
     roles = {role: tiny_role(role, *size) for role, size in layout.roles.items()}
-    return COMMON | {"cards": layout.nodes, "roles": roles} | ({} if "mixed" in roles else {"store": {"port": 24670}})
+    common = COMMON
+    if is_old:
+        common, roles = COMMON | {"sglang": ">=0.5.15"}, {name: old_role(role) for name, role in roles.items()}
+    return common | {"cards": layout.nodes, "roles": roles} | ({} if "mixed" in roles else {"store": {"port": 24670}})

@@ -4,7 +4,7 @@ import json
 import pathlib
 import time
 
-from .cluster import Cluster
+from .cluster import Cluster, Node
 from .commands import LabError, children, write
 from .engines import ADMIN_KEY, Rehearsal
 from .layouts import LAYOUTS, tiny_profile
@@ -13,7 +13,8 @@ from .network import Network
 ADDRESS, PORT = f"{Network.subnet}.100", 6688
 PYTHON = """\
 #!/bin/sh
-if [ "$1 $2" = "-m sglang.launch_server" ]; then
+# The agent uses the second form to hide a secret argument, such as --api-key.
+if [ "$1 $2" = "-m sglang.launch_server" ] || [ "$1 $3" = "-c sglang.launch_server" ]; then
     echo "$GLM_AGENT_GROUP $GLM_AGENT_GENERATION" >>"{}/loads"
     if [ -e "$GLM_AGENT_STATE/../broken" ]; then
         sleep 3
@@ -28,8 +29,17 @@ fi
 START_SECONDS = 900
 
 
+class RecordingNode(Node):
+    """Its agent records the inputs of the health verdict."""
+
+    def start(self, *wrapper, **settings):
+        super().start("env", f"GLM_AGENT_RECORD_HEALTH={self.home}/health.jsonl", *wrapper, **settings)
+
+
 class Service(Cluster):
     """`layout` is a name in LAYOUTS. The published profile is used if there is one, and if the engine can run it."""
+
+    node_class = RecordingNode
 
     def __init__(self, engine, layout, spares=0, is_tiny=False, **settings):
         layout = LAYOUTS[layout]
@@ -44,11 +54,11 @@ class Service(Cluster):
         self.lost, self.apart = [], []
         self._last_status = {}
         if self.is_tiny:
-            file = write(self.directory / "tiny.yaml", json.dumps(tiny_profile(layout)))
+            file = write(self.directory / "tiny.yaml", json.dumps(tiny_profile(layout, engine.is_old)))
             self.settings |= {"profile_file": str(file), "ascend_environment": "inherit"}
         else:
             self.settings |= layout.published
-        self.settings |= settings
+        self.settings |= engine.settings | settings
         write(self.directory / "loads", "")
         (self.directory / "bin").mkdir()
         script = PYTHON.format(self.directory, *engine.install(self))

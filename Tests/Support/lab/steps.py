@@ -1,4 +1,4 @@
-"""The steps of scenarios: faults, orders and waits. Each works with both engines. `Service.find` explains the targets."""
+"""The steps of scenarios: faults, orders and waits. Most work with both engines. `Service.find` explains the targets."""
 
 import concurrent.futures
 import inspect
@@ -10,9 +10,10 @@ import sys
 import time
 
 from .client import Question, ask, chat
-from .commands import LabError, parent, run, wait_for
+from .commands import LabError, parent, run, wait_for, write
 from .engines import ADMIN_KEY
 from .service import ADDRESS, PORT, START_SECONDS
+from .traffic import any_question, at_once, tokenizer_wave
 
 # The agents, the routers, and the HTTP servers of the engines.
 UNBLOCKED_PORTS = f"{{ 7600, 7601, {PORT}, 8000, 8001 }}"
@@ -129,6 +130,11 @@ class Steps:
         if "ConnectionRefused" not in text:
             raise LabError(f"{group} does not refuse a stranger: {text}")
 
+    def expect_code(self, group, path, code):
+        status, text = ask(self.service.group(group)["url"] + path)
+        if status != int(code):
+            raise LabError(f"{path} of {group} has the status {status}: {text[:200]}")
+
     def expect_log(self, shard, *words):
         log, text = self.service.shard(shard) / "log/engine.log", " ".join(words)
         wait_for(f"{shard} to log: {text}", lambda: text.encode() in log.read_bytes(), 30)
@@ -152,6 +158,32 @@ class Steps:
     def await_stream(self):
         if error := self._stream.result().error:
             raise LabError(f"the long stream has failed: {error}")
+
+    # Healthy waits of real SGLang. Each step lasts as long as its wait.
+
+    def streams(self, words, *tokens):
+        """Streams one chat for each number of tokens, half a second apart."""
+        def stream(index):
+            time.sleep(index / 2)
+            return chat(self.service.url, any_question(int(words), int(tokens[index])), timeout=900).error
+        if any(errors := at_once(stream, range(len(tokens)))):
+            raise LabError(f"a stream has failed: {errors}")
+
+    def wave(self, group, seconds):
+        """The HTTP server of the group tokenizes for about so long."""
+        took = tokenizer_wave(self.service.group(group)["url"], float(seconds))
+        print(f"    {group} has tokenized for {took:.0f} s", flush=True)
+
+    def stall(self, target, work, seconds):
+        """The next pass of this rank waits for a `compiler`, or writes a `trace`."""
+        if work not in ("compiler", "trace"):
+            raise LabError(f"a pass stalls for a compiler or a trace, not for {work}")
+        home, loads = self.service.find(target)[0].home, self.service.loads()
+        order = write(home / "stall.new", f"{work} {seconds}").rename(home / "stall")
+        wait_for("the end of the pass", lambda: not order.exists() or self.service.loads() != loads,
+                 float(seconds) + 60)
+        # A new generation must not stall again.
+        order.unlink(missing_ok=True)
 
     # Orders. Without `options --yes`, one that would interrupt the service is refused.
 

@@ -19,7 +19,7 @@ import time
 
 from figures import CALM_SECONDS, goals_of, missed, seen_by_client
 from lab import Client, LabError, chat, poll, wait_for
-from lab.engines import ENGINES, Rehearsal, SGLang
+from lab.engines import ENGINES, Rehearsal
 from lab.layouts import PASS_TOKENS
 from lab.network import isolated
 from lab.service import Service
@@ -34,7 +34,8 @@ HOLDS, MISSED, KNOWN = 0, 1, 3
 def make_client(service, scenario):
     """The client, and the seconds for which it waits for an answer, or 0 for `users`. scenarios.ini describes the three clients."""
     question = service.engine.question
-    service.set_times(token=0.25 if service.is_tiny else 0.05, prefill=scenario.getfloat("pass", 0) / PASS_TOKENS)
+    token = scenario.getfloat("token", 0.25 if service.is_tiny else 0.05)
+    service.set_times(token=token, prefill=scenario.getfloat("pass", 0) / PASS_TOKENS)
     if "users" in scenario:
         return Client(service.url, [question(scenario.getint("words"), 24)], scenario.getint("users"), pause=2, timeout=400), 0
     if service.is_tiny:
@@ -106,7 +107,7 @@ def judge(scenario, engine, keeps_logs):
         goals_of(scenario, load_seconds=0)
         rehearsal = Rehearsal(scenario["router"], scenario.getint("load"))
         with make_service(
-                rehearsal if engine == Rehearsal.name else SGLang(), scenario["layout"], scenario.getint("spares"),
+                rehearsal if engine == Rehearsal.name else ENGINES[engine](), scenario["layout"], scenario.getint("spares"),
                 scenario.getboolean("tiny"), **json.loads(scenario["settings"])) as service:
             service.keeps_logs = keeps_logs
             try:

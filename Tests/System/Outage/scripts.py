@@ -7,25 +7,44 @@ import json
 import os
 import signal
 
-from lab import PROGRAM, ask, run, wait_for, write
+from lab import PROGRAM, LabError, ask, run, wait_for, write
+from lab.engines import SGLANG
 from lab.service import PORT, Service, child_named
 from lab.steps import Steps
 
+# The tiny profile names no router. This one fits its mixed layouts.
+MIXED_ROUTER = {
+    "command": ["python3", "-m", "sglang_router.launch_router"], "host": "0.0.0.0", "port": PORT,
+    "arguments": {"--worker-urls": "{mixed_url}", "--host": "{router_host}", "--port": "{router_port}",
+                  "--policy": "round_robin", "--health-failure-threshold": 60, "--health-check-timeout-secs": 25}}
+
 
 class ScriptService(Service):
-    def __init__(self, *arguments):
-        super().__init__(*arguments)
+    def __init__(self, *arguments, **settings):
+        super().__init__(*arguments, **settings)
         self.url = f"http://{self[1].address}:{PORT}"
         self.parts, self._starts = {}, 0
         # The scripts are for the SGLang of their time.
-        del self.settings["overrides"]["environment"]["GLM_REHEARSAL_SGLANG"]
+        self.settings["overrides"]["environment"].pop("GLM_REHEARSAL_SGLANG", None)
 
-    def start(self):
+    def _profile(self):
+        if self.is_tiny:
+            profile = json.loads((self.directory / "tiny.yaml").read_text())
+            for role, changes in self.settings["overrides"].get("roles", {}).items():
+                profile["roles"][role]["arguments"] |= changes["arguments"]
+            return profile | {"router": MIXED_ROUTER}
         # The published router listens only on 127.0.0.1. Its health check has the defaults.
         router = {"host": "0.0.0.0", "arguments": {"--health-failure-threshold": 3, "--health-check-timeout-secs": 5}}
-        profile = {"profile": "scripts", "extends": [self.settings["profile"]], "router": router}
+        return {"profile": "scripts", "extends": [self.settings["profile"]], "router": router}
+
+    def start(self):
+        profile = self._profile()
         render = [PROGRAM, "render", "--profile", write(self.directory / "profile.yaml", json.dumps(profile)), "--interface", "eth0",
                   "--model", self.engine.weights, "--nodes", ",".join(f"{node}={node.address}" for node in self.nodes)]
+        # The scripts for SGLang 1.0 would start sgl-router, which the lab lacks.
+        run(*render, "--output", self.directory / "router-scripts")
+        if self.is_tiny and not self.engine.is_old:
+            render += ["--sglang", SGLANG]
         run(*render, "--output", self.directory / "scripts")
         self._shards = json.loads(run(*render, "--json").stdout)["shards"]
         for name in self._shards[0]["source"]:
@@ -36,11 +55,12 @@ class ScriptService(Service):
         self._starts += 1
         for part, node in nodes.items():
             group = part.split("/")[0]
+            script = self.directory / ("router-scripts" if group == "router" else "scripts") / f"{node}.sh"
             variables = self.environment | self.settings["overrides"]["environment"] | {
                 "GLM_AGENT_HOST_TUNING": "skip", "GLM_AGENT_ROOT": self.directory / "root",
                 "GLM_AGENT_GROUP": group, "GLM_AGENT_GENERATION": self._starts}
             self.parts[part] = node, self.spawn(
-                node.home / f"{group}.log", *node.inside("bash", self.directory / f"scripts/{node}.sh", group),
+                node.home / f"{group}.log", *node.inside(*self.wrapper, "bash", script, group),
                 env={name: str(value) for name, value in variables.items()}, start_new_session=True)
 
     def ready_groups(self):
@@ -49,7 +69,12 @@ class ScriptService(Service):
 
     def wait_until_ready(self, seconds):
         groups = len({shard["group"] for shard in self._shards})
-        wait_for("the scripts", lambda: self.ready_groups() == groups and ask(f"{self.url}/readiness")[0] == 200, seconds, pause=1)
+
+        def is_ready():
+            if ended := [part for part, (_, process) in self.parts.items() if process.poll() is not None]:
+                raise LabError(f"the script of {ended[0]} has ended")
+            return self.ready_groups() == groups and ask(f"{self.url}/readiness")[0] == 200
+        wait_for("the scripts", is_ready, seconds, pause=1)
 
     def find(self, target):
         group, rank, *child = ("router/0" if target == "holder" else target).split("/")

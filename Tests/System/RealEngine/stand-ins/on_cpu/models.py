@@ -7,6 +7,7 @@ import functools
 import os
 import time
 
+from lab_stalls import stall_if_asked
 from sglang.srt.layers.attention.torch_native_backend import TorchNativeAttnBackend
 from sglang.srt.managers.scheduler_components.idle_sleeper import IdleSleeper
 from sglang.srt.managers.scheduler_components.request_receiver import SchedulerRequestReceiver
@@ -24,10 +25,22 @@ PREFILL_SECONDS, TOKEN_SECONDS = (float(os.environ.get(f"GLM_REHEARSAL_{name}_SE
 
 
 def with_time_of_a_large_model(forward):
+    end = 0
+
     @functools.wraps(forward)
     def delayed(model, input_ids, positions, forward_batch, *arguments, **options):
-        time.sleep(PREFILL_SECONDS * len(input_ids) if forward_batch.forward_mode.is_extend() else TOKEN_SECONDS)
-        return forward(model, input_ids, positions, forward_batch, *arguments, **options)
+        nonlocal end
+        stall_if_asked()
+        seconds = PREFILL_SECONDS * len(input_ids) if forward_batch.forward_mode.is_extend() else TOKEN_SECONDS
+        if "GLM_LAB_STEADY_PASSES" in os.environ:
+            # The time includes the computation and the scheduler's work before it. So a busy machine changes little.
+            now = time.monotonic()
+            end = (end if now - end < TOKEN_SECONDS else now) + seconds
+        else:
+            time.sleep(seconds)
+        result = forward(model, input_ids, positions, forward_batch, *arguments, **options)
+        time.sleep(max(0, end - time.monotonic()))
+        return result
     return delayed
 
 

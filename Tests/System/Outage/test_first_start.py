@@ -1,0 +1,64 @@
+"""A deployment that has never worked must not look sound. The agents must not restart it, or close its address."""
+
+import time
+import unittest
+
+from lab import Client, isolate, poll, wait_for
+from lab.engines import Rehearsal
+from lab.service import Service
+from lab.steps import Steps
+
+# The agents have so long for their verdict. Both times together are more than twice `unresponsive_after`.
+VERDICT_SECONDS, WATCHED_SECONDS = 60, 70
+
+
+class FirstStartTests(unittest.TestCase):
+    def observe(self, service, is_told):
+        """Returns the errors of a client, and whether each common goal holds."""
+        question = service.engine.question(6, 8)
+        # It begins during the load, so one wrong moment is enough to end it with 0.
+        early = service.spawn("wait.log", *service[1].command("wait", "ready", "--timeout", "2m"))
+        wait_for("a holder of the address", service.holders)
+        end, looks = time.monotonic() + VERDICT_SECONDS + WATCHED_SECONDS, []
+        with Client(service.url, [question], pause=2, timeout=10) as client:
+            poll(lambda: is_told(service.status()), VERDICT_SECONDS, pause=1)
+            while time.monotonic() < end:
+                # The address may be on its way to the other router.
+                looks.append((is_told(service.status()), poll(service.holders, 2)))
+                time.sleep(1)
+            late = service.glm("wait", "ready", "--timeout", "5s", check=False)
+            self.status, self.why = (service.glm(command, check=False) for command in ("status", "why"))
+        return client.errors(), {
+            "all chats fail": len(client.errors()) == len(client.chats),
+            "the JSON of the status tells it all the time": all(told for told, _ in looks),
+            "the address stays held": all(holders for _, holders in looks),
+            "`wait ready` fails if it begins during the load": early.wait(60) in (1, 8),
+            "`wait ready` fails later": late.returncode in (1, 8),
+            "`why` names a problem": self.why.stdout and "No problem is known" not in self.why.stdout,
+            "no group loads again": len(service.loads()) == 2}
+
+    def judge(self, goals):
+        if missed := [goal for goal, holds in goals.items() if not holds]:
+            self.fail("\n".join(["these goals are missed:", *missed, "", self.status.stdout, self.why.stdout]))
+
+    def test_blocked_transfers_are_not_serving(self):
+        with Service(Rehearsal(), "three nodes") as service:
+            service.start()
+            Steps(service).perform("await-loads 2, wait 1, block prefill-0 decode-0")
+            _, goals = self.observe(service, lambda status: status.get("serving") is False)
+            self.judge(goals)
+
+    def test_nonsense_is_unverified(self):
+        overrides = {"environment": {}, "roles": {"decode": {"environment": {"GLM_REHEARSAL_FAULT": "nonsense"}}}}
+        with Service(Rehearsal(), "three nodes", overrides=overrides) as service:
+            service.start()
+            Steps(service).perform("await-loads 2")
+            errors, goals = self.observe(service, lambda status: " " in (status.get("unverified") or ""))
+            self.judge(goals | {
+                "clients get the nonsense": errors and errors[-1].startswith("wrong text"),
+                "the first line of `status` says unverified": "unverified" in self.status.stdout.partition("\n")[0]})
+
+
+if __name__ == "__main__":
+    isolate()
+    unittest.main()
