@@ -61,7 +61,8 @@ public struct ProblemsAnswer: Codable, Sendable {
             }
             all.append(problem)
         }
-        all += status.groups.compactMap(Problem.ofTests)
+        all += status.groups.filter { $0.tests != .pending || status.unverified != nil }.compactMap(
+            Problem.ofTests)
         all += Problem.ofAgents(status.members) + status.members.compactMap(Problem.ofTaints)
         all += Problem.ofDies(status.members.filter { Problem.ofTaints($0) == nil })
         all += Problem.ofNotes(status.notes)
@@ -162,7 +163,10 @@ extension Problem {
                     "The engine may still work. It restarts if it gives no token for one load, and for at least five minutes."
                 ])
         }
-        guard group.tests == .unverified, let why = group.unverified else { return nil }
+        guard let why = group.unverified else { return nil }
+        guard group.tests == .unverified else {
+            return Problem(severity: .warning, group: group.name, title: why, sentences: [])
+        }
         return Problem(
             severity: .error, group: group.name,
             title: "The answers of \(group.name) are unverified",

@@ -22,12 +22,16 @@ struct ServiceReconciler: Sendable {
     mutating func reconcile(_ cluster: ClusterKnowledge, conditions: Conditions) -> Record? {
         nextDeadline = nil
         let (now, recorded) = (cluster.now, cluster.state.service.current)
+        let isUnverified = cluster.state.running.contains {
+            conditions[$0]?.tests?.result == .unverified
+        }
         let judge = ServiceJudge(cluster.view) {
             cluster.state.serves($0) { instance in
                 guard let summary = conditions[instance] else { return .unknown }
                 // The first start ends only with an answer.
                 let awaitsAnswer =
                     recorded?.cause == .firstStart && summary.tests?.result == .pending
+                    && !isUnverified
                 return awaitsAnswer && summary.answers == .yes ? .unknown : summary.answers
             }
         }

@@ -72,10 +72,17 @@ extension StatusReport {
             lastRestart: restart.map(RestartSummary.init),
             ranks: shown.map { rankStatus(of: $0, record, condition) } ?? [],
             tests: tests?.result,
-            unverified: answers == .yes && latest?.isPending == false
+            unverified: answers == .yes && latest?.isPending == false && !waitsBehindUsers(tests)
                 ? tests?.doubt(about: name.name) : nil, delay: tests?.delay,
             failedBeforeChange: record.failedBeforeChange,
             nextStep: nextStep(of: record))
+    }
+
+    /// Whether the first test of a new generation only waits in the queue of a deployment that has passed.
+    private func waitsBehindUsers(_ tests: TestReport?) -> Bool {
+        guard tests?.result == .pending, state.rightAnswers(ofRevision: state.revision) != nil
+        else { return false }
+        return leaderView.groups.contains { $0.tests?.delay == .saturated }
     }
 
     /// A leader of 2.0.0 sends no report about the tests.

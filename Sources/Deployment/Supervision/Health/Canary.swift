@@ -270,7 +270,7 @@ public struct Canary: Hashable, Sendable {
         guard let engine = subjects[route.generator]?.engine else { return }
         let gist = TestQuestion.gist(of: text)
         let right = key.answers(of: engine)[call.question]
-        if right.isEmpty || gist == right {
+        if right.isEmpty || [right, TestQuestion.all[call.question].knownAnswer].contains(gist) {
             test.pass(at: now)
             for shard in route.engines { subjects[shard]?.passes += 1 }
             // A router may have chosen engines of another revision.
