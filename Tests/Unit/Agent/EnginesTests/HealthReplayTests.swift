@@ -1,0 +1,62 @@
+// The verdict on recordings of real SGLang. Tests/Support/Recordings/README.md says where each comes from.
+
+import Base
+import EventLoop
+import Supervision
+import Testing
+
+@Suite struct HealthReplayTests {
+    private static let root = #filePath.split(separator: "/Tests/").dropLast().joined(
+        separator: "/Tests/")
+
+    private struct Outcome {
+        var blamed: Set<String> = []
+        var ended: Set<String> = []
+        var hasWaited = false
+    }
+
+    private func replay(_ name: String) throws -> Outcome {
+        var canary = Canary()
+        var verdicts = Verdicts()
+        var outcome = Outcome()
+        // A recording stops at the real end, and a replay sees the processes a little later.
+        var timing = Timing()
+        timing.unresponsiveAfter = .seconds(50)
+        for line in try Files.text("\(Self.root)/Tests/Support/Recordings/\(name).jsonl").split(
+            separator: "\n")
+        {
+            let record = try HealthRecord(json: JSONValue(parsing: Array(line.utf8)))
+            canary.replay(record)
+            verdicts.judge(canary, timing, at: record.instant, wall: record.wall)
+            for shard in record.engines.map(\.shard) {
+                var view = GroupView(ranks: [])
+                view.health = verdicts[shard]
+                if view.health.finding != nil { outcome.blamed.insert(shard.group.name) }
+                if view.mustEndForTests(timing, awaitsNetwork: false) {
+                    outcome.ended.insert(shard.group.name)
+                }
+                if verdicts.report(of: shard, hasPassed: true).delay != nil {
+                    outcome.hasWaited = true
+                }
+            }
+        }
+        return outcome
+    }
+
+    @Test(arguments: [
+        "retraction", "tokenizer", "no-loads", "compiler", "trace", "old-long-passes", "rough-pair",
+        "rough-mixed",
+    ])
+    func `a healthy wait blames no group`(recording: String) throws {
+        let outcome = try replay(recording)
+        #expect(outcome.hasWaited && outcome.blamed == [])
+    }
+
+    @Test(arguments: [
+        ("frozen-detokenizer", "decode-0"), ("other-weights", "decode-0"),
+        ("blocked-path", "prefill-0"),
+    ])
+    func `a real fault ends one group`(recording: String, group: String) throws {
+        #expect(try replay(recording).ended == [group])
+    }
+}
