@@ -36,6 +36,14 @@ public struct Revision: Hashable, Sendable {
     /// Its answer to each ``TestQuestion``, which is empty while it is not known. Nil until it has passed a test.
     public internal(set) var rightAnswers: [TestQuestion.Gist]?
     public internal(set) var isGood = false
+
+    /// False for a fallback and for the return from one.
+    public var isWanted: Bool {
+        switch author {
+        case .file, .order, .undo: true
+        case .fallback, .retry: false
+        }
+    }
 }
 
 extension ReplicatedState {
@@ -67,7 +75,11 @@ extension ReplicatedState {
         var served = revisions.filter {
             $0.isProven && $0.number < wanted.number && !isFallback($0)
         }
-        if case .undo = wanted.author { served.removeAll { $0.deployment == wanted.deployment } }
+        if case .undo = wanted.author {
+            served.removeAll {
+                $0.deployment.keepingKey(of: wanted.deployment) == wanted.deployment
+            }
+        }
         return served.last { $0.rightAnswers != nil } ?? served.last
     }
 
@@ -117,6 +129,24 @@ extension ReplicatedState {
         let before = revisions.last { $0.isProven && $0.number < revision }
         let numbers = running.map(\.revision) + neededRevisions + [before?.number ?? 0]
         return revisions.filter { numbers.contains($0.number) }.map(\.deployment).uniqued
+    }
+
+    /// The revisions of operators that a deployment takes back: it gives settings the values that they had before.
+    public func revisions(undoneBy new: Deployment) -> [(revision: Revision, settings: [String])] {
+        let history = revisions.filter(\.isWanted)
+        guard let last = history.last else { return [] }
+        var open = new.changes(from: last.deployment)
+        var undone: [(revision: Revision, settings: [String])] = []
+        for (before, revision) in zip(history, history.dropFirst()).reversed() where !open.isEmpty {
+            guard case .order = revision.author else { continue }
+            let made = revision.deployment.changes(from: before.deployment)
+            let reverted = open.filter { change in
+                made.contains { $0.setting == change.setting && $0.old == change.new }
+            }
+            if !reverted.isEmpty { undone.append((revision, reverted.map(\.setting))) }
+            open.removeAll(where: reverted.contains)
+        }
+        return undone
     }
 
     /// What an order may ask for on a node with this allowance.
@@ -190,6 +220,9 @@ extension ReplicatedState {
             switch author {
             case .undo(let failed, let id, let reason):
                 .undone(revision: failed, returnsTo: lastGood?.number ?? 0, id, reason)
+            // Nothing has failed if an operator has asked for it.
+            case .fallback where stamp.askedBy != nil:
+                .deployed(revision: number, profile: name, atOnce: false)
             case .fallback(let wanted): .fellBack(revision: number, profile: name, wanted: wanted)
             case .retry(let wanted): .retried(revision: number, profile: name, wanted: wanted)
             case .file, .order:

@@ -29,7 +29,8 @@ public struct Allowance: Sendable {
     public init(own: Deployment, lists: [AllowList: [String]] = [:], former: [Deployment] = []) {
         self.own = own
         self.lists = lists
-        self.former = Self.withFallbacks(former)
+        // A rollback keeps the newest key.
+        self.former = Self.withFallbacks((former + former.map { $0.keepingKey(of: own) }).uniqued)
     }
 
     private static func withFallbacks(_ deployments: [Deployment]) -> [Deployment] {

@@ -89,6 +89,14 @@ public enum EngineKind: Hashable, Sendable {
 }
 
 extension Deployment {
+    /// This deployment with the API key of a later one, if that has a key.
+    public func keepingKey(of later: Deployment) -> Deployment {
+        var result = self
+        result.profile = profile.withKey(of: later.profile)
+        result.fallbacks = fallbacks.map { $0.withKey(of: later.profile) }
+        return result
+    }
+
     /// The deployment that runs a fallback. It keeps the later fallbacks. Nil if there is no such fallback.
     public func fallingBack(to index: Int) -> Deployment? {
         guard fallbacks.indices.contains(index) else { return nil }

@@ -71,6 +71,17 @@ extension Profile {
         return profile
     }
 
+    /// This profile with routers that demand the key of another one, if that has a key.
+    public func withKey(of other: Profile) -> Profile {
+        guard let key = other.routerKey, key != routerKey else { return self }
+        var profile = demandingKey(in: "/")
+        let arguments = profile.router?.arguments ?? []
+        profile.router?.arguments = arguments.overridden(by: [Argument("--api-key", [key])]) {
+            $0.flag
+        }
+        return profile
+    }
+
     /// This profile with the entry of another one, so that clients keep their address and their key.
     func withEntry(of main: Profile) -> Profile {
         guard let router = main.router else { return self }

@@ -161,6 +161,9 @@ extension ReplicatedState {
     /// Makes `lastGood` the wanted revision again. The failures of the change count against no node.
     fileprivate mutating func rollBack(failed: InstanceID, _ reason: EndReason, _ stamp: Stamp) {
         guard let good = lastGood, let bad = wantedRevision else { return }
+        // The old key may have leaked. If the key is the only change, nothing can go back.
+        let restored = good.deployment.keepingKey(of: bad.deployment)
+        guard restored == good.deployment || restored != bad.deployment else { return }
         for record in groups where record.trialFailures > 0 && !record.failedBeforeChange {
             removeSuspicions(at: stamp.time) {
                 $0.cause == .failures(of: record.name) && $0.since >= bad.time
@@ -175,7 +178,7 @@ extension ReplicatedState {
         }
         let fallback = servingFallback?.profile
         add(
-            good.deployment, by: .undo(of: bad.number, failed, reason),
+            restored, by: .undo(of: bad.number, failed, reason),
             Strategy(mayBorrow: bad.strategy.mayBorrow, mayInterrupt: bad.strategy.mayInterrupt),
             stamp)
         reviveAll()
