@@ -76,6 +76,7 @@ struct ServiceJudge: NodePart {
         let causes = missing.joined().compactMap(cause(missing:))
         if let first = Service.Cause.allCases.first(where: causes.contains) { return first }
         if state.isPlannedReturn, recorded.cause == .fallback { return .change }
+        if state.maintenance?.fallback != nil { return .change }
         // A group that loads without a cause of its own continues what is recorded, such as the loss of another one.
         if !level.isWorse(than: recorded.level), let cause = recorded.cause { return cause }
         // Only an order makes it planned: a group has not ended since the revision that an operator has made.

@@ -74,7 +74,9 @@ extension StatusReport {
 
     /// A return needs up to two loads: one on free nodes, and one on those of the fallback.
     private var returnForecast: Forecast {
-        guard let fallback = fallbackStatus else { return .waits(.change) }
+        guard let fallback = fallbackStatus, state.maintenance?.renewedAt == nil else {
+            return .waits(.change)
+        }
         if fallback.isManual || state.pause != nil { return .waits(.operator) }
         guard let latest = fallback.latestReturn else { return .waits(.nodes) }
         let load = state.groups.compactMap(\.lastLoad).max() ?? .zero
@@ -93,6 +95,7 @@ extension StatusReport {
     /// When the generation that will serve was launched, or will be.
     private func launch(of record: GroupRecord) -> Forecast {
         let summary = summary(of: record)
+        if state.maintenance?.stopped.contains(record.name) == true { return .waits(.change) }
         guard state.isWanted(record.name), summary?.condition != .failed,
             summary?.needsOperator != true, summary?.tests?.result != .failing
         else { return .waits(.operator) }

@@ -27,7 +27,9 @@ extension CommandSpec {
 func waitForState(_ invocation: Invocation) throws -> ExitCode {
     let group = invocation.arguments.positional(1)
     let isForStop = invocation.arguments.positional(0) == "stopped"
-    let goal: any Goal = isForStop ? StoppedGoal(group: group) : ServingGoal(group: group)
+    let goal: any Goal =
+        isForStop
+        ? StoppedGoal(group: group) : ServingGoal(group: group, acceptsFallback: group != nil)
     let limit = try invocation.waitLimit()
     let status = try invocation.control.status()
     let known = status.allGroups.map(\.name)

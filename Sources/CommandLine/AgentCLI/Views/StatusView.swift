@@ -26,6 +26,15 @@ struct StatusView {
         )
     }
 
+    /// The whole text. If it is higher than the screen, the verdict comes again at the end.
+    func text(rows: Int) -> String {
+        let whole = text
+        guard whole.fitted(to: screen.width ?? 120).count > rows,
+            !status.ready || status.fallback != nil
+        else { return whole }
+        return whole + "\n" + Array(summary(isShort: false).prefix(2)).text
+    }
+
     /// The text for small terminals: one line per group, those with the most serious problems first, and then the
     /// details.
     var sortedText: String {
@@ -62,6 +71,10 @@ struct StatusView {
 
     /// Whether the cluster is ready. If not, the most important reason follows. The complete list of reasons is below.
     private var ready: String {
+        if status.ready, let fallback = status.fallback {
+            return screen.styled("no", .attention)
+                + " (a fallback runs in place of the wanted \(fallback.wantedProfile.printable))"
+        }
         if status.ready { return screen.styled("yes", .good) }
         return screen.styled("no", .bad) + (status.reasons.first.map { " (\($0.printable))" } ?? "")
     }

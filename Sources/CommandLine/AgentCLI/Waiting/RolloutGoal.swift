@@ -36,6 +36,15 @@ struct RolloutGoal: Goal {
         }.map(\.name)
         progress.pending.removeAll { failing.contains($0.subject) }
         progress.addRollout(of: status)
+        if progress.pending.isEmpty, status.serving == true {
+            progress.pending = status.groups.filter {
+                $0.tests == .pending && !failing.contains($0.name)
+            }.map {
+                Pending(
+                    subject: $0.name,
+                    state: "waits for its first right answer, behind the requests of users")
+            }
+        }
         let awaited = status.allGroups.filter { group in
             isFirstStart
                 && group.gate.contains {
@@ -105,7 +114,8 @@ struct RestartedGoal: Goal {
     private func failureThatEndedOrder(in status: ClusterStatus) -> ClusterStatus.Failure? {
         let earlier = before.allGroups.first { $0.name == group }?.lastFailure?.generation ?? 0
         guard let now = status.allGroups.first(where: { $0.name == group }), now.state == .ready,
-            now.generation == ended, let failure = now.lastFailure,
+            now.generation == ended, status.rollout?.pending.contains(group) != true,
+            let failure = now.lastFailure,
             failure.generation > max(earlier, now.generation)
         else { return nil }
         return failure

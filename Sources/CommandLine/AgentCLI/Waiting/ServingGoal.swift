@@ -13,6 +13,8 @@ struct ServingGoal: Goal {
     /// Whether to ignore groups that an operator has stopped. Otherwise the goal cannot be reached while one is
     /// stopped.
     var skipsStopped = false
+    /// Whether the groups of a fallback will do.
+    var acceptsFallback = true
 
     func progress(at status: ClusterStatus) -> GoalState {
         let isStopped = status.wanted == .stopped
@@ -25,6 +27,12 @@ struct ServingGoal: Goal {
         } else if groups.isEmpty {
             let why = status.firstReason ?? "nothing is planned yet"
             progress.pending = [Pending(subject: group ?? "the deployment", state: why)]
+        } else if !acceptsFallback, status.fallback != nil || status.service.cause == .fallback {
+            progress.pending = [
+                Pending(
+                    subject: "the wanted deployment", state: "does not serve yet; its fallback runs"
+                )
+            ]
         } else {
             progress.pending = groups.compactMap { pending($0, status) }
         }
