@@ -43,11 +43,14 @@ func printNames(_ invocation: Invocation) throws -> ExitCode {
         let what = invocation.subject
         if what == "node" {
             let answer: MembersAnswer = try control.get("/v1/members")
-            for member in answer.members { invocation.console.outRaw(member.node + "\n") }
+            // The shell expands these words.
+            for member in answer.members where member.node.isSafeName {
+                invocation.console.outRaw(member.node + "\n")
+            }
             return .success
         }
         let plan: PlanAnswer = try control.get("/v1/plan")
-        for group in plan.groups {
+        for group in plan.groups where "\(group.name)".isSafeName {
             invocation.console.outRaw("\(group.name)\n")
             guard what == "shard", group.ranks.count > 1 else { continue }
             for rank in group.ranks {

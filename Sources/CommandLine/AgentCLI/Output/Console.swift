@@ -41,16 +41,16 @@ struct Console {
         write(wrapped(text, for: STDOUT_FILENO), STDOUT_FILENO)
     }
 
-    /// Prints on standard output without any change, for programs and files.
+    /// Prints on standard output, for programs and files. Only a terminal gets a changed text.
     func outRaw(_ text: String) {
-        write(text, STDOUT_FILENO)
+        write(isTerminal ? harmless(text) : text, STDOUT_FILENO)
     }
 
     /// Replaces the current line of the terminal. Does nothing without a terminal.
     func redraw(_ line: String) {
         guard let terminal else { return }
         let first = line.wrapped(to: terminal.columns - 1).first ?? ""
-        outRaw("\r\u{1B}[K" + first)
+        control("\r\u{1B}[K" + harmless(first))
     }
 
     /// Prints a message on standard error, after the program's name.
@@ -63,7 +63,28 @@ struct Console {
     }
 
     private func wrapped(_ text: String, for descriptor: Int32) -> String {
-        size(descriptor).map { text.fitted(to: $0.columns).joined(separator: "\n") } ?? text
+        let text = harmless(text)
+        return size(descriptor).map { text.fitted(to: $0.columns).joined(separator: "\n") } ?? text
+    }
+
+    /// Writes our own commands for the terminal.
+    func control(_ text: String) { write(text, STDOUT_FILENO) }
+
+    /// Any text may come from a node. Of the control characters, only line feeds, tabs and our own styles pass.
+    func harmless(_ text: String) -> String {
+        var result = String.UnicodeScalarView()
+        var rest = text.unicodeScalars[...]
+        while let scalar = rest.popFirst() {
+            let isStyle =
+                scalar == "\u{1B}" && hasColour
+                && ["[0m", "[1m", "[31m", "[32m", "[33m"].contains {
+                    rest.starts(with: $0.unicodeScalars)
+                }
+            let isPlain =
+                scalar == "\n" || scalar == "\t" || scalar.properties.generalCategory != .control
+            result.append(isStyle || isPlain ? scalar : scalar == "\r" ? " " : "\u{FFFD}")
+        }
+        return String(result)
     }
 }
 

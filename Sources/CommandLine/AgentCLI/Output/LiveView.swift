@@ -22,7 +22,7 @@ final class LiveView {
     /// terminal. If it is too high, `brief` is used, then `sorted`, which has its most important lines first. If that
     /// is still too high, empty lines are removed, and the user can scroll through the rest.
     func draw(_ text: String, brief: String? = nil, sorted: String? = nil) {
-        guard let terminal = console.terminal else { return console.outRaw(text) }
+        guard let terminal = console.terminal else { return console.show(text) }
         let room = max(2, terminal.rows - 1)
         lines = wrap(text, terminal)
         for shorter in [brief, sorted] where lines.count > room {
@@ -79,7 +79,7 @@ final class LiveView {
             }
         // Turn off the terminal's own wrapping (DECAWM), as it may count the width of a character differently.
         let body = lines.text
-        console.outRaw("\(back)\u{1B}[J\u{1B}[?7l\(body)\u{1B}[?7h")
+        console.control("\(back)\u{1B}[J\u{1B}[?7l\(body)\u{1B}[?7h")
         drawn = (lines.count, terminal.columns)
     }
 
@@ -91,7 +91,7 @@ final class LiveView {
     }
 
     private func wrap(_ text: String, _ terminal: TerminalSize) -> [String] {
-        let lines = text.fitted(to: terminal.columns)
+        let lines = console.harmless(text).fitted(to: terminal.columns)
         return lines.last == "" ? lines.dropLast() : lines
     }
 }
