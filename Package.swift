@@ -209,6 +209,7 @@ let fuzzed: [Target.Dependency] = [
     "Base", "CBOR", "YAML", "Ascend", "Diagnosis", "Profiles", "Planning", "Doctor", "Supervision",
     "Consensus", "ClusterState", "WireProtocol", "Node", "EventLoop", "HTTP", "Transport",
     "Storage", "StateStore", "Host", "Engines", "ControlAPI", "AgentRuntime", "Simulation",
+    "AgentCLI",
 ]
 
 // Tests of the program and of the repository, and the programs that tests need.

@@ -7,6 +7,10 @@
 # The name of the cluster. An agent rejects agents of other clusters.
 cluster: glm
 
+# Tells this cluster from others with the same name. `init` writes it. Commands refuse a node that has another ID.
+# This setting needs version 2.1.0 on all nodes.
+# cluster_id: c-5f0c2a9be1d4
+
 # All nodes, in the order in which the cluster uses them: prefill nodes first. An entry is an address, or a
 # name with an address. Status and logs show the name. Host names are not allowed, because the engines need
 # addresses. On A3, all nodes of a group must be in one super pod. If your nodes are in several super pods,

@@ -64,7 +64,7 @@ public struct AgentConfiguration: Sendable {
     /// Valid entries that look like mistakes, such as names in the profile that are similar to known ones.
     public var warnings: [Diagnostic] = []
 
-    /// The lines that all nodes must have, if `apply` has written the file.
+    /// The settings that all nodes must have, if `apply` has written the file.
     var sharedLines: [String] = []
 
     /// The first line of a file that `apply` has written.
@@ -77,6 +77,19 @@ public struct AgentConfiguration: Sendable {
     public static func isOwnLine(_ line: String) -> Bool {
         line.hasPrefix("node:") || line.hasPrefix("join:")
             || (line.first?.isLetter == true && line.hasSuffix("# only this node"))
+    }
+
+    /// The fields that `apply` may replace without a restart of the agent.
+    private static let seedFields = DeploymentReader.fields + ["also_allow"]
+
+    /// The other settings of a file, without comments, layout and the lines of one node. Empty if it has a syntax error.
+    public static func sharedSettings(in text: String) -> [String] {
+        let lines = text.split(separator: "\n").map(String.init).filter { !isOwnLine($0) }
+        let members =
+            (try? YAMLNode(parsing: lines.joined(separator: "\n"), file: ""))?.members ?? []
+        return members.filter { !seedFields.contains($0.name) }.map {
+            "\($0.name): \($0.value.text)"
+        }.sorted()
     }
 
     /// The absolute path of the file.
@@ -196,9 +209,7 @@ extension AgentConfiguration {
         var configuration = try log.result(reader.configuration())
         configuration.warnings = log.warnings
         if text.hasPrefix(header) {
-            configuration.sharedLines = text.split(separator: "\n").map(String.init).filter {
-                !isOwnLine($0)
-            }
+            configuration.sharedLines = sharedSettings(in: text)
         }
         return configuration
     }

@@ -19,7 +19,8 @@ struct ConfigurationReader: SettingsReader {
 
     static let fields =
         [
-            "cluster", "nodes", "join", "node", "interface", "secret_file", "state_directory",
+            "cluster", "cluster_id", "nodes", "join", "node", "interface", "secret_file",
+            "state_directory",
             "control_socket", "peer_port", "http_listen", "allow", "ascend_environment",
             "host_tuning", "firewall", "firewall_trusted", "warm_weights", "notify", "access",
             "host_root", "also_allow",
@@ -29,6 +30,8 @@ struct ConfigurationReader: SettingsReader {
     func configuration() -> AgentConfiguration? {
         guard let fields = root.fields(Self.fields) else { return nil }
         let cluster = fields.required("cluster").flatMap(name)
+        // Only the commands compare it.
+        _ = fields["cluster_id"].flatMap(name)
         let nodes = fields.required("nodes").flatMap(self.nodes)
         let own = fields["node"].flatMap { ownNode($0, among: nodes) }
         let secret = needsSecret ? fields.required("secret_file").flatMap(self.secret) : []

@@ -177,7 +177,7 @@ public final class ControlServer {
         _ request: OperatorRequest, for exchange: Exchange, until deadline: Instant? = nil,
         then step: @escaping (PeerAnswer) throws -> Void
     ) {
-        let name = exchange.request.method == .post ? exchange.caller.name : nil
+        let name = exchange.request.method == .post ? exchange.author : nil
         let deadline = deadline ?? loop.now + electionLimit
         source.operate(request, by: name) { [weak self] answer in
             guard let self, server != nil else { return }

@@ -47,6 +47,13 @@ struct Exchange {
 
     var role: AccessRole { caller.role }
 
+    /// The checked name of the caller, and the person for whom it says that it acts.
+    var author: String {
+        guard let person = request.headers["From"], person.replacing("@", with: "").isSafeName
+        else { return caller.name }
+        return "\(caller.name) for \(person)"
+    }
+
     /// The value of a query parameter.
     subscript(name: String) -> String? { request.parameter(name) }
 

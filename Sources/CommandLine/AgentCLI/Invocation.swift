@@ -7,12 +7,18 @@ import EventLoop
 import Host
 import YAML
 
+/// The yes to a plan.
+struct Consent {
+    let interrupts: Bool
+}
+
 struct Invocation {
     let arguments: ParsedArguments
     var console: Console
     var access: ClusterAccess
     /// What the user has already seen and accepted for all orders of this command.
-    var accepted: Preview?
+    var consent: Consent?
+    let lock = FleetLock()
 
     init(arguments: ParsedArguments, console: Console) {
         (self.arguments, self.console, access) = (arguments, console, ClusterAccess(arguments))
@@ -45,6 +51,12 @@ struct Invocation {
     func give(_ path: String, _ body: some Encodable) throws -> ExitCode {
         let answer: OrderAnswer = try control.post(path, body)
         return show(answer) { _ in answer.text + "\n" }
+    }
+
+    /// Locks the node whose agent is asked. A command that changes files needs that lock too.
+    func takeLock() throws {
+        let asked = try control.isLocal ? RemoteNode.thisNode() : control.relay?.node
+        try lock.take(on: asked.map { [$0] } ?? [], for: arguments.command.name)
     }
 
     /// The error for a mistake on the command line.

@@ -10,7 +10,7 @@ struct FuzzTarget: Sendable {
     let name: String
     let decoders: [FuzzedDecoder]
 
-    static let all = [frames, logFiles, yaml, http, toolOutput, engineLogs]
+    static let all = [frames, logFiles, yaml, http, toolOutput, engineLogs, nodeAnswers]
 }
 
 /// Production code that reads bytes, with the code that uses the result.

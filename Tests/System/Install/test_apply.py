@@ -105,9 +105,11 @@ class FirstDay(Cluster):
         for old, new, code, says in [
                 ("host_tuning", "host_tunning", 2, "host_tuning"),
                 ("0.100:", "0.254:", 1, "has the endpoint 198.18.0.254"),
-                ("api_key_file: api-key", "api_key_file: other", 2, "neither this machine nor a node has the key"),
+                ("api_key_file: api-key", "api_key_file: other", 2, "neither this machine nor two nodes have the key"),
                 ("{name: node-", "{ssh: nobody@nowhere, name: node-", 1, "only 0 of 4 nodes answer"),
                 ("{name: node-", "{ssh: visitor@node-2, name: node-", 1, "sudo: a password"),
+                ("api_key_file: api-key", "api_key_file: ../../../../../../../etc/x", 2, "without `..`"),
+                ("  - {name: node-4", "# - {name: node-4", 2, "cannot be placed"),
                 ("198.18.0.4}", "198.18.0.99}", 2, "node-4: ssh leads to a host that does not have the address")]:
             self.assertIn(old, good)
             self.glm("apply", self.write("bad.yaml", good.replace(old, new)), "-y", code=code, says=[says])
@@ -156,6 +158,9 @@ class FirstDay(Cluster):
             self.assertIsNone(chat(url, headers=self.headers()).error)
             self.assertIn("status 401", chat(url, headers=old).error)
         self.assertEqual([group["generation"] for group in status["groups"]], [group["generation"] for group in engines])
+        self.write("api-key", old["Authorization"].split()[1])
+        self.apply(code=1, says=["was replaced", "Delete your copy"])
+        self.write("api-key", "a-new-key-for-clients\n")
         self.apply(says=["nothing to change"])
 
 
@@ -190,7 +195,8 @@ class Nodes(Cluster):
 
             leaving = int(status["groups"][-1]["ranks"][-1]["node"][-1])
             self.edit(self.entry(leaving), "")
-            self.assertNotIn("uncordon", self.apply(says=[f"node-{leaving} leaves the cluster", f"node-{leaving}: removed"]))
+            self.apply(code=1, says=["--remove-nodes"])
+            self.assertNotIn("uncordon", self.apply("--remove-nodes", says=[f"node-{leaving} leaves the cluster", f"node-{leaving}: removed"]))
             self.assertEqual(self.nodes[leaving - 1].sh(TRACES), "")
             self.apply(says=["nothing to change"])
         self.assertEqual([note for note in self.status()["notes"] if "its file" in note["text"]], [])
@@ -231,6 +237,10 @@ class Patches(Cluster):
         status = self.status(code=3)
         self.assertEqual((status["serving"], len(status["maintenance"]["done"])), (True, 3))
         self.glm("deployment", says=["1p1d", "its fallback"])
+        self.assertEqual(status["service"]["downtime_seconds"]["failure"], 0)
+        self.assertNotRegex(self.glm("events"), "a failure|keeps failing")
+        self.assertNotIn("operator", self.glm("status", code=3, says=["ready     no"]).partition("\n")[0])
+        self.glm("wait", "ready", "--timeout", "3s", code=8, says=["its fallback runs"])
         wait_for("the end of the maintenance", lambda: self.nodes[0].status()["maintenance"] is None, 200)
         self.glm("wait", "ready")
         status = self.status()
@@ -254,8 +264,11 @@ class LateKey(Cluster):
         self.edit("api_key_file:", "# api_key_file:")
         self.apply()
         self.edit("# api_key_file:", "api_key_file:")
+        broken = self.read("agent.yaml").replace("0.05}", "0.05, GLM_REHEARSAL_FAULT: 'crash-after:0'}")
+        self.glm("apply", self.write("broken.yaml", broken), "-y", code=1, says=["is undone"])
+        wait_for("the key after the rollback", lambda: "status 401" in (chat(URL).error or ""))
         self.apply()
-        self.glm("apply", "--undo", "-y", code=1, says=["removes or changes the `--api-key`"])
+        self.glm("apply", "--revision", "1", "-y", code=1, says=["removes or changes the `--api-key`"])
         self.assertIn("status 401", chat(URL).error)
         self.edit("api_key_file:", "# api_key_file:")
         self.apply(says=["the routers no longer demand a key"])

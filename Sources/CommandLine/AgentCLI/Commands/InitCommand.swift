@@ -99,7 +99,7 @@ private struct NewFile {
         let question =
             "Whoever reaches an engine can run code on its node. Close the engines' ports to other hosts?"
         firewall = try value(.firewall, "yes or no", question, or: "no") {
-            ["yes": "apply", "y": "apply", "no": "check", "n": "check"][$0]
+            ["yes": "apply", "y": "apply", "no": "check", "n": "check"][$0.lowercased()]
         }
         engine = invocation.arguments[.engine]
     }
@@ -125,7 +125,7 @@ private struct NewFile {
         let lines: [String?] =
             [
                 "# `glm-agent apply` makes the cluster what this file says. `glm-agent help agent.yaml` explains all settings.",
-                "cluster: glm", "nodes:",
+                "cluster: glm", "cluster_id: c-\(NodeFile.randomKey().text.prefix(12))", "nodes:",
             ]
             + nodes + [
                 "secret_file: secret", "profile: \(profile.name)",

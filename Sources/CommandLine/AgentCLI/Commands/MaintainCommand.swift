@@ -6,6 +6,7 @@ import Planning
 import Ascend
 import Base
 import ClusterState
+import AgentRuntime
 import Node
 import YAML
 
@@ -43,6 +44,7 @@ func maintainNodes(_ invocation: Invocation) throws -> ExitCode {
             : "with these nodes, the maintenance interrupts the service"
         guard try invocation.confirms(warning) else { return .failure }
     }
+    try run.hosts.surveyedAgain().requireNoLock()
     (run.mayInterrupt, run.isAllAtOnce) = (plan.preview.interrupts, planner.isAllAtOnce)
     do {
         try run.run()
@@ -102,6 +104,7 @@ extension MaintenanceRun {
                 name: member.node, address: member.address,
                 login: listed.first { $0.name == member.node }?.login)
         }
+        try invocation.check(entries, of: record, against: listed)
         let (ssh, drained) = (invocation.access.ssh, record.turns.map(\.node.name))
         let ending = try invocation.follow(within: invocation.waitLimit()) {
             let silent = try entries.filter {
@@ -114,7 +117,11 @@ extension MaintenanceRun {
                 })
         }
         if case .late(let text) = ending { throw CommandFailure(text, exitCode: ending.exitCode) }
-        let hosts = try RemoteNode.connect(entries, with: ssh)
+        let hosts = try RemoteNode.connect(entries, with: ssh, settles: true)
+
+        if invocation.access.namedSocket == nil, !listed.isEmpty {
+            try hosts.checkIdentity(invocation.access.file())
+        }
         // The cluster does not know the result of a command whose run has disappeared.
         for host in hosts where !drained.contains(host.name) && state.maintenance?.id == record.id {
             let found = try RemoteCommand(host: host, maintenance: record, line: command).state()
@@ -123,6 +130,31 @@ extension MaintenanceRun {
         self.init(
             invocation: invocation, hosts: hosts, command: command,
             limit: try invocation.waitLimit(), record: record)
+    }
+}
+
+extension Invocation {
+    /// An agent has named these hosts and the files on them. It must not lead the operator's command anywhere else.
+    fileprivate func check(
+        _ entries: [NodeEntry], of record: Maintenance, against listed: [NodeEntry]
+    ) throws {
+        guard record.id.isSafeName else {
+            throw CommandFailure(invalid: "maintenance", record.id, of: "the agent")
+        }
+        for entry in entries {
+            let address = entry.address.flatMap { NumericAddress($0)?.text }
+            guard entry.name.isSafeName, address != nil else {
+                throw CommandFailure(invalid: "member", entry.name, of: "the agent")
+            }
+            let isListed = listed.contains {
+                $0.name == entry.name && $0.address.flatMap { NumericAddress($0)?.text } == address
+            }
+            guard isListed || access.namedSocket != nil || listed.isEmpty else {
+                throw CommandFailure(
+                    "the cluster has \(entry.name) at \(address.shown), which \(access.path) does not list",
+                    whatToDo: "Add the node to the file, or leave it out with --nodes.")
+            }
+        }
     }
 }
 

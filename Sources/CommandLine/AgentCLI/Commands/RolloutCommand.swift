@@ -30,6 +30,8 @@ func scaleGroups(_ invocation: Invocation) throws -> ExitCode {
         })
     return try invocation.order("/v1/scale", body) {
         RolloutGoal(undoneBefore: $1.undone?.revision)
+    } afterYes: {
+        try invocation.takeLock()
     }
 }
 
@@ -47,7 +49,15 @@ func applyFile(_ invocation: Invocation) throws -> ExitCode {
         // A majority must confirm that no newer change is missing.
         let earlier = controlPath(
             "/v1/deployment", ["revision": revision, "before": "\(isUndone)"])
-        return try invocation.apply(invocation.control.confirmed(earlier))
+        let state = try invocation.control.state()
+        let deployment: Deployment = try invocation.control.confirmed(earlier)
+        let same = state.revisions.filter { $0.deployment == deployment }
+        if let target = same.last(where: { "\($0.number)" == revision })
+            ?? same.last(where: \.isWanted)
+        {
+            invocation.prose?.out("back to \(target.signature)")
+        }
+        return try invocation.apply(deployment, basedOn: state, isUndo: true)
     }
     let file = try DeploymentFile(
         path,
@@ -59,7 +69,8 @@ func applyFile(_ invocation: Invocation) throws -> ExitCode {
     invocation.console.warn(file.warnings)
     let isNamed = invocation.access.namedSocket != nil
     if let whole = file.whole, try !isNamed && !hasAgentWithoutUnit() {
-        return try ClusterChange(file, whole, invocation).run()
+        var change = try ClusterChange(file, whole, invocation)
+        return try change.run()
     }
     try invocation.checkCluster(of: file)
     if file.whole != nil {
@@ -68,7 +79,7 @@ func applyFile(_ invocation: Invocation) throws -> ExitCode {
         )
     }
     try invocation.checkNeeds(of: file)
-    return try invocation.apply(file.deployment)
+    return try invocation.apply(file.deployment, basedOn: invocation.control.agreedCluster()?.state)
 }
 
 /// Whether an agent answers on this host that a pod, a container or a person has started. Whoever has started it also manages its files.
@@ -80,7 +91,14 @@ private func hasAgentWithoutUnit() throws -> Bool {
 }
 
 extension Invocation {
-    func apply(_ deployment: Deployment) throws -> ExitCode {
+    /// The order counts only while `state` has the wanted revision. `isUndo`: the operator has asked for a step back.
+    func apply(
+        _ deployment: Deployment, basedOn state: ReplicatedState?, isUndo: Bool = false,
+        lock: (() throws -> Void)? = nil, whenAgreed: @escaping () throws -> Void = {}
+    )
+        throws -> ExitCode
+    {
+        let warnings = isUndo ? [] : state?.undoWarnings(deployment) ?? []
         let body = OrderBody(deployment: deployment)
         let question = OrderBody(deployment: deployment, dryRun: true)
         // An old file can take back changes that its user does not know of.
@@ -93,15 +111,22 @@ extension Invocation {
             let answer = try difference.get()
             show(JSONValue(merging: answer, steps)) {
                 PreviewView(preview: steps.preview, screen: $0).text + "\n"
-                    + DifferenceView(answer: answer, screen: $0).text
+                    + DifferenceView(answer: answer, screen: $0).text + warnings.text
             }
             return arguments.has(.exitCode) && deployment != before ? .notReady : .success
         }
-        if accepted == nil, case .success(let answer) = difference {
+        if consent == nil, case .success(let answer) = difference {
             prose?.show(DifferenceView(answer: answer).settings.text)
         }
-        let code = try order("/v1/apply", body) {
-            RolloutGoal(undoneBefore: $1.undone?.revision, fallbackBefore: $1.fallback)
+        let code = try order("/v1/apply", body, warnings: warnings) {
+            try whenAgreed()
+            return RolloutGoal(undoneBefore: $1.undone?.revision, fallbackBefore: $1.fallback)
+        } afterYes: {
+            try (lock ?? takeLock)()
+            guard let shown = state?.wantedRevision?.number else { return }
+            guard try control.state().wantedRevision?.number == shown else {
+                throw CommandFailure.outdatedPreview
+            }
         }
         // The order usually fails for the same reason, and tells it.
         if case .failure(let error) = difference {
@@ -118,7 +143,9 @@ extension Invocation {
 
     /// A change that the launch gate has refused would otherwise go on, with its outage, when nobody expects it.
     private func takeBack(_ refused: Deployment, to before: Deployment) throws {
-        guard try control.deployment() == refused, try control.status().takesRequests else {
+        let status = try control.status()
+        let isHeld = status.serving == true || status.takesRequests && status.rollout != nil
+        guard try control.deployment() == refused, isHeld else {
             return
         }
         let back: PreviewAnswer = try control.post(
@@ -132,7 +159,15 @@ extension Invocation {
 
     /// The deployment of another cluster would run here too, but this is certainly a mistake.
     func checkCluster(of file: DeploymentFile) throws {
-        let cluster = try control.status().cluster
+        let status = try control.status()
+        let cluster = status.cluster
+        if file.cluster == cluster, let nodes = file.whole?.nodes,
+            !status.members.contains(where: { nodes.map(\.address).contains($0.address) })
+        {
+            throw CommandFailure(
+                otherCluster: [status.node], "\(file.path) lists none of its members",
+                exitCode: .usage)
+        }
         guard let other = file.cluster, other != cluster else { return }
         throw CommandFailure(
             "\(file.path) belongs to the cluster \(other), but this agent belongs to the cluster \(cluster)",
@@ -188,13 +223,18 @@ extension Invocation {
     }
 }
 
+extension OptionSpec {
+    static let removeNodes = OptionSpec(
+        "remove-nodes", "allow the removal of nodes that the file does not list")
+}
+
 extension CommandSpec {
     static let apply = CommandSpec(
         name: "apply", run: applyFile, summary: "make the cluster what a file says",
         discussion: """
             With a whole agent.yaml, this command installs what is missing, adds, reinstalls and removes nodes, copies the file and the
-            keys, and changes the deployment. It shows all steps first, and asks once. It logs in with ssh where the files of a node
-            must change. A second run changes nothing, and an interrupted run continues. A node that does not answer is left out, and the
+            keys, and changes the deployment. It shows all steps first, and asks once. It logs in to the nodes with ssh, and only one
+            such command runs at a time. A second run changes nothing, and an interrupted run continues. A node that does not answer is left out, and the
             exit code is then 3.
 
             The command changes only the deployment with --socket, with a file as `glm-agent deployment` prints it, and beside an agent
@@ -205,7 +245,7 @@ extension CommandSpec {
             and command stay the same continues to run. If the change fails before its first right answer, it is undone,
             and the command ends with the cause and exit code 1. Ctrl-C ends the waiting, not the change.
             """,
-        options: OptionSpec.replacing + [.ssh, .exitCode, .revision, .undo],
+        options: OptionSpec.replacing + [.removeNodes, .ssh, .exitCode, .revision, .undo],
         positionals: [
             PositionalSpec(
                 "FILE", optional: true, completion: .file,

@@ -10,21 +10,25 @@ import YAML
 private func removeFromNodes(_ invocation: Invocation) throws -> ExitCode {
     let console = invocation.console
     let entries = try invocation.nodeEntries()
-    let (nodes, failures) = try RemoteNode.reach(entries, with: invocation.access.ssh)
+    let (nodes, failures) = try RemoteNode.reach(
+        entries, with: invocation.access.ssh, settles: true)
     console.warn(failures.map { "left out: \($0)" })
     guard !nodes.isEmpty else {
         throw CommandFailure("no node answers", whatToDo: RemoteNode.loginAdvice)
     }
+    try nodes.requireNoLock()
     let stops = try checkMembers(nodes, of: entries, invocation)
     if stops { console.out("the groups finish their requests, and end") }
-    let steps = try nodes.map { node in
+    let steps = nodes.map { node in
         let program =
             node[.package].isEmpty
             ? "remove the program and its unit" : "keep the program, which a package owns"
         return (
             node.name,
-            try ["end the agent and its engines", "restore the host settings", program]
-                + node.ownPaths().map { "remove \($0)" }
+            ["end the agent and its engines", "restore the host settings", program]
+                + node.ownFiles.map { "remove \($0)" } + [
+                    "remove what the agent has written in \(node.stateDirectory.printable)"
+                ]
         )
     }
     console.show(byNode(steps))
@@ -33,6 +37,11 @@ private func removeFromNodes(_ invocation: Invocation) throws -> ExitCode {
         try invocation.confirms(
             "this removes glm-agent from \(counted(nodes.count, "node")); the weights stay")
     else { return .failure }
+    try invocation.lock.take(on: nodes, for: "uninstall")
+    guard
+        try nodes.surveyedAgain().map(\.survey.configuration?.checksum)
+            == nodes.map(\.survey.configuration?.checksum)
+    else { throw CommandFailure.outdatedPreview }
     if stops {
         let goal = StoppedGoal(group: nil, generations: try invocation.control.status().generations)
         let body = OrderBody(atOnce: invocation.arguments.has(.atOnce), interrupt: true)
@@ -56,22 +65,29 @@ private func checkMembers(_ nodes: [RemoteNode], of entries: [NodeEntry], _ invo
     throws -> Bool
 {
     let advice =
-        "Nothing was changed. To take a node out of a cluster, remove it from the file, and run `glm-agent apply`."
+        "Nothing was changed. To take a node out of a cluster, remove it from the file, and run `glm-agent apply --remove-nodes`."
     guard !invocation.arguments.has(.hosts) else {
+        // A node whose agent is down does not tell that it is a member. The cluster of the file may know it.
+        let cluster = try? invocation.control.agreedCluster()
+        let members =
+            cluster?.status.leader == nil ? [] : cluster?.state.roster.nodes.map(\.node.name) ?? []
+        for node in nodes {
+            guard let file = try? invocation.access.file(),
+                let sign = node.configurationText?.signOfOtherCluster(than: file)
+            else { continue }
+            throw CommandFailure(otherCluster: [node.name], sign, exitCode: .usage)
+        }
+
         guard
-            let member = try nodes.first(where: { try [.confirmed, .ready].contains($0.health()) })
+            let member = try nodes.first(where: {
+                try members.contains($0.name) || $0.health().hasMajority
+            })
         else { return false }
         throw CommandFailure("\(member.name) is a member of a cluster", whatToDo: advice)
     }
-    let name = try invocation.access.file().value("cluster")?.scalarText
-    for node in nodes {
-        guard let other = try node.configurationText()?.value("cluster")?.scalarText, other != name
-        else { continue }
-        throw CommandFailure(
-            "\(node.name) belongs to the cluster \(other), not to \(name.shown)", whatToDo: advice)
-    }
-    guard nodes.contains(where: \.runsAgent), let cluster = try invocation.control.agreedCluster()
-    else { return false }
+    let cluster = try nodes.contains(where: \.runsAgent) ? invocation.control.agreedCluster() : nil
+    try nodes.checkIdentity(invocation.access.file(), in: cluster)
+    guard let cluster else { return false }
     let others = cluster.state.roster.nodes.filter { member in
         !entries.contains { $0.name == member.node.name }
     }
@@ -84,31 +100,30 @@ private func checkMembers(_ nodes: [RemoteNode], of entries: [NodeEntry], _ invo
 }
 
 extension RemoteNode {
-    func startUninstall() throws -> ShellJob { try start(["uninstall"] + ownPaths()) }
+    func startUninstall() throws -> ShellJob {
+        try start(["uninstall", stateDirectory] + ownFiles)
+    }
 
-    /// The files and directories that the configuration of this node names, but none that holds weights.
-    fileprivate func ownPaths() throws -> [String] {
-        guard let text = try configurationText() else { return [] }
-        let (standard, chosen) = ("/var/lib/glm-agent", try text.path("state_directory"))
-        let own = try text.nodes().first { $0.address == address }?.name ?? name
-        // A directory that the operator has chosen may have other things.
-        let state =
-            chosen.map { root in
-                ["consensus", "shards", "starts.json", "\(own).key"].map { "\(root)/\($0)" }
-            } ?? []
-        let key = try text.path("secret_file").map {
-            "\($0.reversed().drop { $0 != "/" }.reversed().map(String.init).joined())\(own).key"
+    fileprivate var stateDirectory: String {
+        configurationText?.stateDirectory ?? ConfigurationText.standardStateDirectory
+    }
+
+    /// The files that the configuration of this node names, and the key of the node.
+    fileprivate var ownFiles: [String] {
+        guard let text = configurationText else { return [] }
+        let own =
+            (try? text.nodes())?.first { $0.address == address && $0.name.isSafeName }?.name ?? name
+        let ofSecret = text.namedPaths["secret_file"].map {
+            "/" + $0.split(separator: "/").dropLast().joined(separator: "/")
+        }
+        let keys = [ofSecret, stateDirectory].compactMap {
+            $0.flatMap { NodePath("\($0)/\(own).key")?.text }
         }
         // A file elsewhere may be on storage that other nodes use.
-        let named = try SharedConfiguration.fileFields.compactMap { try text.path($0.name) }
-            .filter { $0.hasPrefix(AgentConfiguration.directory + "/") && !$0.contains("..") }
-        let weights = try [text, deploymentText()].compactMap {
-            try $0?.value("model_path")?.scalarText
+        let named = text.namedPaths.values.sorted().filter {
+            $0.hasPrefix(AgentConfiguration.directory + "/")
         }
-        return ([defaultConfiguration] + named + [key, standard].compactMap { $0 } + state).filter {
-            path in
-            !weights.contains { ($0 + "/").hasPrefix(path + "/") }
-        }
+        return [defaultConfiguration, ApplyRecord.path] + named + keys
     }
 }
 
@@ -121,7 +136,7 @@ extension CommandSpec {
             settings. A node that does not answer is left out, and the exit code is then 3.
 
             --nodes is for nodes that have left their cluster, and gives no order to stop. To take a node out of a cluster, remove it
-            from the file, and run `glm-agent apply`.
+            from the file, and run `glm-agent apply --remove-nodes`.
             """,
         options: [.config, .hosts, .ssh, .preview, .yes, .atOnce, .waitLimit],
         ownExitCodes: [.notReady, .noAgent],

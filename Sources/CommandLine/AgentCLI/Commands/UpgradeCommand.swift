@@ -7,11 +7,16 @@ import YAML
 
 func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
     var programs = ProgramFiles(invocation, archives: invocation.arguments.positionals)
-    let nodes = try RemoteNode.connect(invocation.nodeEntries(), with: invocation.access.ssh)
+    let nodes = try RemoteNode.connect(
+        invocation.nodeEntries(), with: invocation.access.ssh, settles: true)
+    try nodes.requireNoLock()
+    try invocation.checkIdentity(of: nodes)
     // A rollback would need the old package, which a node does not keep.
     let packaged = nodes.filter { !$0[.package].isEmpty }
     // On other nodes, the check of the new program finds the state of 1.x.
-    if let old = packaged.first(where: { $0[.version].hasPrefix("glm-agent 1.") && $0.isStarted }) {
+    if let old = packaged.first(where: {
+        $0[.version].hasPrefix("glm-agent 1.") && $0.survey.isStarted
+    }) {
         throw CommandFailure(
             "nothing was changed, because \(old.name) runs 1.x, whose state 2.x cannot read",
             whatToDo: upgradeSteps)
@@ -25,26 +30,31 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
             whatToDo: "Run the commands above. They upgrade these nodes one after the other. "
                 + "To upgrade other nodes, name only those with --nodes.")
     }
-    let changes = try nodes.map { node in
+    let facts = try nodes.facts(for: nil) { node in
         guard node[.program] == ProgramFiles.program else {
             throw CommandFailure(
                 "\(node.name) has no \(ProgramFiles.program)", whatToDo: "Use `glm-agent apply`.")
         }
-        return try NodeChange(node, wanted: programs.files(for: node))
+        return try programs.files(for: node)
     }
-    let update = FleetUpdate(
-        invocation, changes, limit: try invocation.waitLimit(or: .seconds(120)))
-    defer { update.removeStages() }
-    guard !update.changes.isEmpty else {
+    let changes = try facts.map { try NodeChange($0, wanted: $0.program) }.filter { !$0.isEmpty }
+    let update = try FleetUpdate(
+        invocation, changes, on: nodes, limit: invocation.waitLimit(or: .seconds(120)))
+    guard !changes.isEmpty else {
         invocation.console.out("nothing to change on \(counted(nodes.count, "node"))")
         return .success
     }
-    try update.checkAndShow()
+    try update.tryAndShow()
     if invocation.arguments.has(.preview) { return .success }
-    guard try invocation.confirms("this changes \(counted(update.changes.count, "node"))") else {
+    guard try invocation.confirms("this changes \(counted(changes.count, "node"))") else {
         return .failure
     }
-    try update.perform()
+    try invocation.lock.take(on: nodes, for: "upgrade")
+    defer { update.removeStages() }
+    for step in [.stageFiles] + FleetPlan.steps(for: changes) {
+        try invocation.lock.check()
+        try update.perform(step)
+    }
     invocation.console.out("done: the program is on \(counted(nodes.count, "node"))")
     return .success
 }

@@ -35,8 +35,17 @@ func copyWeights(_ invocation: Invocation) throws -> ExitCode {
             : invocation.misuse(unknown("node", name, known: known))
     }
     try nodes.requireProgram()
+    try invocation.checkIdentity(of: nodes)
     let directory = try invocation.weightsDirectory {
-        try (source.deploymentText() ?? source.configurationText())?.value("model_path")?.scalarText
+        // No node chooses the directory on another one, so each must name it.
+        let named = try nodes.map {
+            try ($0.deploymentText() ?? $0.configurationText)?.scalar("model_path")
+        }.uniqued
+        guard named.count == 1 else {
+            throw invocation.misuse(
+                "the nodes name different directories for the weights; choose one with --model")
+        }
+        return named[0]
     }
     invocation.console.out("the weights are in \(directory.printable)")
     let copy = WeightsCopy(invocation: invocation, source: source, directory: directory)
@@ -47,7 +56,7 @@ func copyWeights(_ invocation: Invocation) throws -> ExitCode {
 extension Invocation {
     /// `deployed` gives the path in the deployment. The file agent.yaml counts only without an agent, as it may be older.
     fileprivate func weightsDirectory(or deployed: () throws -> String?) throws -> String {
-        guard let path = try arguments[.model] ?? deployed(), path.hasPrefix("/")
+        guard let path = try (arguments[.model] ?? deployed()).flatMap(NodePath.init)?.text
         else { throw misuse("name the directory of the weights with --model and an absolute path") }
         return path
     }

@@ -50,7 +50,12 @@ final class ClusterAccess {
         // The relay reports a file that cannot be read.
         let text = try? file()
         let socket = (try? text?.path("control_socket")) ?? defaultControlSocket
-        if asksOwnAgent, (try? text?.nodes())?.contains(where: \.isThisHost) ?? false,
+        let own = try? ConfigurationText(file: defaultConfiguration)
+        let isOtherCluster =
+            socket == defaultControlSocket
+            && text.flatMap { own?.signOfOtherCluster(than: $0) } != nil
+        if asksOwnAgent, !isOtherCluster,
+            (try? text?.nodes())?.contains(where: \.isThisHost) ?? false,
             Files.exists(socket)
         {
             return ControlClient(socket: socket)
@@ -64,17 +69,34 @@ final class ClusterAccess {
 
     /// The first node that answers, so a dead one costs no time. A node that came later may still wait to be added, so a founder is preferred.
     private func nodeWithAgent() throws -> RemoteNode {
-        let entries = try file().nodes()
-        var (nodes, failures): ([RemoteNode], [String]) = ([], [])
-        let isFounder = { (node: RemoteNode) in node.runsAgent && node[.joins] != "1" }
+        let file = try file()
+        let entries = try file.nodes()
+        func sign(_ node: RemoteNode) -> String? {
+            node.configurationText?.signOfOtherCluster(than: file)
+        }
+        func isUsable(_ node: RemoteNode) -> Bool { node.runsAgent && sign(node) == nil }
+        func isFounder(_ node: RemoteNode) -> Bool {
+            // Without an ID, only its list of nodes shows that it is of this cluster.
+            let listed = (try? node.configurationText?.nodes().map(\.address)) ?? []
+            let knowsFile = entries.count { listed.contains($0.address) } * 2 >= entries.count
+            return isUsable(node) && knowsFile && node.configurationText?.scalar("join") != "true"
+        }
+        var nodes: [RemoteNode] = []
+        var failures: [String] = []
         for start in stride(from: 0, to: entries.count, by: 8)
-        where !nodes.contains(where: \.runsAgent) {
+        where !nodes.contains(where: isUsable) {
             let found = try RemoteNode.reach(
                 Array(entries.dropFirst(start).prefix(8)), with: ssh, until: isFounder)
-            (nodes, failures) = (nodes + found.nodes, failures + found.failures)
+            nodes += found.nodes
+            failures += found.failures.map(\.description)
         }
-        if let node = nodes.first(where: isFounder) ?? nodes.first(where: \.runsAgent) {
-            return node
+        let usable = nodes.filter(isUsable)
+        let early = usable.filter { $0.configurationText?.scalar("join") != "true" }
+        if let node = usable.first(where: isFounder) ?? early.first ?? usable.first { return node }
+        for node in nodes {
+            if let sign = sign(node) {
+                throw CommandFailure(otherCluster: [node.name], sign, exitCode: .usage)
+            }
         }
         failures += nodes.map { "\($0.name): no agent runs" }
         throw CommandFailure(
@@ -86,7 +108,7 @@ final class ClusterAccess {
 }
 
 /// A node as a file or an option names it.
-struct NodeEntry {
+struct NodeEntry: Hashable {
     let name: String
     /// The address in the cluster, if it is known.
     let address: String?

@@ -144,6 +144,7 @@ struct ControlClient {
             request.body = Array(body.utf8)
             request.headers.append("Content-Type", "application/json")
         }
+        if let author = asked.author { request.headers.append("From", author.printable) }
         var bytes: [UInt8] = []
         request.unixSocketPath = isURL ? nil : socket
         request.isExternal = socket.hasPrefix("https://")

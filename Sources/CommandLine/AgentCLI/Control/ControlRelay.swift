@@ -14,6 +14,8 @@ struct ControlRequest: Codable {
     var body: String?
     /// Nil for a stream.
     var timeoutSeconds: Double?
+    /// Who runs the command on the other machine. All operators may share one login on the node.
+    var author: String?
 }
 
 /// What a command needs of the headers of an answer.
@@ -49,6 +51,8 @@ final class ControlRelay {
     func transfer(
         _ request: ControlRequest, onBegin: (StreamHead) -> Void, onText: (String) -> Void
     ) throws {
+        var request = request
+        request.author = operatorName
         // A question can be repeated, but an order may have been carried out.
         for isLast in request.body == nil ? [false, true] : [true] {
             let link = try connected()
@@ -128,7 +132,8 @@ final class ControlRelay {
 extension CommandFailure {
     /// Advice about an agent that does not answer is for its node.
     fileprivate func on(_ node: String) -> CommandFailure {
-        exitCode == .noAgent
+        if exitCode == .success { return CommandFailure(reason) }
+        return exitCode == .noAgent
             ? CommandFailure(
                 "\(node): \(reason)", whatToDo: whatToDo, exitCode: exitCode, request: request)
             : self
@@ -146,7 +151,12 @@ func runRelay(_ invocation: Invocation) throws -> ExitCode {
         if poll(&output, 1, 0) > 0 { exit(0) }
         invocation.console.outRaw(reply.json.compact + "\n")
     }
+    // sshd may never notice that the link has died. A command that still lives connects again.
+    let idleSeconds: UInt32 = 600
+    alarm(idleSeconds)
     while let line = readLine() {
+        alarm(0)
+        defer { alarm(idleSeconds) }
         do {
             try client.transfer(
                 ControlRequest(json: JSONValue(parsing: line)), onBegin: { reply(Reply(head: $0)) },

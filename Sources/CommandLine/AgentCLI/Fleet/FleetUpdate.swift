@@ -7,39 +7,98 @@ import ControlAPI
 import EventLoop
 import Node
 
-struct FleetUpdate {
+final class FleetUpdate {
     private let invocation: Invocation
     private let nodes: [RemoteNode]
-    let changes: [NodeChange]
+    private let targets: [(host: RemoteNode, change: NodeChange)]
+    /// The time that each agent has to come back.
     private let limit: Duration
+    /// The nodes that have changed, each with the call that takes it back.
+    private var undoCalls: [(host: RemoteNode, call: [String])] = []
 
     private var console: Console { invocation.console }
+    private var stage: String { invocation.lock.stage }
 
-    /// `limit` is the time that each agent has to come back.
-    init(_ invocation: Invocation, _ changes: [NodeChange], limit: Duration) {
+    init(
+        _ invocation: Invocation, _ changes: [NodeChange], on nodes: [RemoteNode],
+        limit: Duration? = nil
+    ) throws {
         self.invocation = invocation
-        nodes = changes.map(\.node)
-        // The nodes that can roll back try the change first.
-        self.changes =
-            changes.filter(\.canRollBack) + changes.filter { !$0.canRollBack && !$0.isEmpty }
-        self.limit = limit
+        self.nodes = nodes
+        targets = changes.compactMap { change in
+            nodes.first { $0.name == change.node.name }.map { ($0, change) }
+        }
+        self.limit = try limit ?? min(invocation.waitLimit(), .seconds(120))
     }
 
-    func perform() throws {
-        guard !changes.isEmpty else { return }
+    /// Tries the program and the file on each node, and shows what will change there. `endpoint` must be a free address.
+    func tryAndShow(checksFile: Bool = true, endpoint: String? = nil) throws {
+        guard !targets.isEmpty else { return }
+        console.out("checking \(counted(targets.count, "node"))")
+        let trial = stage + "-trial"
+        let reports = try targets.map { host, change in
+            var script = change.trialScript(in: trial, checksFile: checksFile)
+            if let endpoint, host.name == targets[0].host.name {
+                script +=
+                    (shellLine([
+                        change.program(in: trial), "check-endpoint", endpoint, host.address,
+                    ]) + "\n").utf8
+            }
+            return try host.start(script: script)
+        }.values(whatToDo: "Nothing was changed.")
+        let steps = zip(targets, reports).map { target, report in
+            let lines = report.split(separator: "\n")
+            return (
+                target.host.name,
+                target.change.steps(version: lines.first ?? "") + lines.dropFirst().map(\.printable)
+            )
+        }
+        console.show(byNode(steps))
+        if !checksFile {
+            console.out(
+                "the file has keys or settings of your own, so the nodes check it only after your yes"
+            )
+        }
+    }
+
+    /// - Returns: false if the step is not about files.
+    @discardableResult func perform(_ step: FleetPlan.Step) throws -> Bool {
+        switch step {
+        case .stageFiles: try stageFiles()
+        case .startAgents(let names):
+            try targets.filter { names.contains($0.host.name) }.map {
+                try install($1, on: $0, expecting: .answers)
+            }
+            .values(
+                whatToDo:
+                    "The agent does not start there. Remove the cause, and run this command again.")
+        case .changeFiles(let name):
+            for (host, change) in targets where host.name == name { try replace(change, on: host) }
+        case .refreshFiles(let names):
+            try targets.filter { names.contains($0.host.name) }.map { host, change in
+                try host.start(
+                    script: change.stageScript(in: stage)
+                        + (shellLine(["refresh", stage] + change.paths) + "\n").utf8)
+            }.values(
+                whatToDo: "Only the copy of the file is missing there. Run this command again.")
+        default: return false
+        }
+        return true
+    }
+
+    private func stageFiles() throws {
+        let staged = targets.filter { !$0.change.isRefresh }
+        try staged.map {
+            try $0.start(script: $1.stageScript(in: stage) + $1.checkScript(in: stage))
+        }
+        .values(whatToDo: "Nothing was changed.")
         try record()
-        // New agents start together, because they need each other for a majority.
-        let isNew = { (change: NodeChange) in change.starts && !change.restarts }
-        try changes.filter(isNew).map { try $0.start(expecting: .answers, within: limit) }.values(
-            whatToDo:
-                "The agent does not start there. Remove the cause, and run this command again.")
-        try roll(changes.filter { !isNew($0) })
     }
 
     /// Records the change as an event. A failure is only a warning, because a cluster without a majority needs repairs.
     private func record() throws {
-        guard let node = nodes.first(where: \.isStarted) else { return }
-        let names = changes.map(\.node.name).joined(separator: ", ").shortened(to: 400)
+        guard let node = nodes.first(where: \.survey.isStarted) else { return }
+        let names = targets.map(\.host.name).joined(separator: ", ").shortened(to: 400)
         let text = "`\(invocation.arguments.command.name)` for \(names)"
         let job = try node.start(["ask", "glm-agent", "record", text])
         if !job.succeeds() {
@@ -47,48 +106,38 @@ struct FleetUpdate {
         }
     }
 
-    /// Call ``removeStages()`` afterwards.
-    func checkAndShow() throws {
-        guard !changes.isEmpty else { return }
-        console.out("checking \(counted(changes.count, "node"))")
-        let reports = try changes.map { try $0.startCheck() }.values(
-            whatToDo: "Nothing was changed.")
-        let steps = zip(changes, reports).map { change, report in
-            let lines = report.split(separator: "\n")
-            let warnings = lines.dropFirst().map(\.printable)
-            return (change.node.name, change.steps(version: lines.first ?? "") + warnings)
-        }
-        console.show(byNode(steps))
+    private func install(
+        _ change: NodeChange, on host: RemoteNode, expecting health: RemoteNode.Health
+    ) throws -> ShellJob {
+        try host.start(
+            ["keep_old", stage] + change.paths,
+            change.installation(of: "new", in: stage, expecting: health, within: limit),
+            change.enables ? ["systemctl", "enable", "--quiet", "glm-agent"] : [])
     }
 
-    private typealias Done = (change: NodeChange, health: RemoteNode.Health)
-
-    private func roll(_ changes: [NodeChange]) throws {
-        var done: [Done] = []
-        for change in changes {
-            let node = change.node
-            // The agent must become as healthy as it is now.
-            var health = try node.health()
-            if health == .silent { health = .answers }
-            let serving = try node.reportedGroups(onlyServing: true)
-            if change.restarts { console.out("\(node.name): the agent restarts") }
-            let job = try change.start(expecting: health, within: limit)
-            guard job.succeeds() else { throw try failure(of: job, undoing: done) }
-            let running = try node.reportedGroups()
-            if let lost = serving.first(where: { !running.contains($0) }) {
-                throw CommandFailure(
-                    "\(lost) has ended during the change of \(node.name), so no further node is changed",
-                    whatToDo:
-                        "`glm-agent why GROUP` shows the cause. Run this command again to continue."
-                )
-            }
-            console.out("\(node.name): done")
-            done.append((change, health))
+    private func replace(_ change: NodeChange, on host: RemoteNode) throws {
+        // The agent must become as healthy as it is now.
+        var health = try host.health()
+        if health == .silent { health = .answers }
+        let serving = try host.reportedGroups(onlyServing: true)
+        if change.restarts { console.out("\(host.name): the agent restarts") }
+        let job = try install(change, on: host, expecting: health)
+        guard job.succeeds() else { throw try failure(of: job) }
+        let running = try host.reportedGroups()
+        if let lost = serving.first(where: { !running.contains($0) }) {
+            throw CommandFailure(
+                "\(lost) has ended during the change of \(host.name), so no further node is changed",
+                whatToDo:
+                    "`glm-agent why GROUP` shows the cause. Run this command again to continue.")
         }
+        console.out("\(host.name): done")
+        undoCalls.append(
+            (host, change.installation(of: "old", in: stage, expecting: health, within: limit)))
     }
 
     /// Rolls back the earlier nodes, but only if the failed node has shown that the old files still work.
-    private func failure(of job: ShellJob, undoing done: [Done]) throws -> CommandFailure {
+    private func failure(of job: ShellJob) throws -> CommandFailure {
+        try invocation.lock.check()
         console.complain(try job.complaint())
         let advice = "Read `journalctl -u glm-agent` there. Then run this command again."
         guard job.wait() == .exited(code: 10) else {
@@ -96,14 +145,19 @@ struct FleetUpdate {
                 job.wait() == .exited(code: 11)
                 ? "has failed, and going back to its old files has failed too"
                 : "has not reported a result"
-            let kept = done.map { "; \($0.change.node.name) keeps the new files" }.joined()
+            let kept = undoCalls.map { "; \($0.host.name) keeps the new files" }.joined()
             return CommandFailure("\(job.subject) \(what)\(kept)", whatToDo: advice)
         }
         console.out("\(job.subject): has its old files again")
-        for (change, health) in done.reversed() {
-            try [change.startUndo(expecting: health, within: limit)].values(
+        if !undoCalls.isEmpty, targets.contains(where: \.change.replacesKey) {
+            return CommandFailure(
+                "the agent of \(job.subject) did not come back. The nodes before it keep the new files, because these have the new API key",
+                whatToDo: advice)
+        }
+        for (host, call) in undoCalls.reversed() {
+            try [host.start(call)].values(
                 whatToDo: "This node could not go back to its old files. " + advice)
-            console.out("\(change.node.name): has its old files again")
+            console.out("\(host.name): has its old files again")
         }
         return CommandFailure(
             "the agent of \(job.subject) did not come back, so the change was undone",
@@ -112,7 +166,7 @@ struct FleetUpdate {
 
     func removeStages() {
         do {
-            try changes.map { try $0.node.start(["remove_stage", $0.stage]) }.values()
+            try targets.map { try $0.host.start(["remove_stage", stage]) }.values()
         } catch {
             console.warn(["temporary files stay in /usr/local/lib: \(error)"])
         }

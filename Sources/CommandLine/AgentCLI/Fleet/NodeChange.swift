@@ -1,11 +1,13 @@
 // The difference between the files that a node has and those that it should have. New files first go into a stage
 // directory on the node. There they are checked before anything is replaced.
 
+import AgentRuntime
+import Ascend
 import Base
 import YAML
 
 struct NodeChange {
-    let node: RemoteNode
+    let node: NodeFacts
     /// The files that differ.
     let paths: [String]
     /// Whether the agent must start or restart.
@@ -13,32 +15,42 @@ struct NodeChange {
     let enables: Bool
     /// False if the node already has what is new, because an editor or pip has replaced a file in place.
     let canRollBack: Bool
-    /// Hardened hosts do not run programs from /tmp or /var/tmp.
-    let stage = "/usr/local/lib/glm-agent-stage-\(UInt32.random(in: 0...UInt32.max))"
     private let wanted: [String: NodeFile]
-    private let found: [String: NodeFile]
+    /// Whether only files change that mean the same to the running agent.
+    let isRefresh: Bool
 
-    /// A stopped agent stays stopped, unless `installs` is true.
-    init(_ node: RemoteNode, wanted: [String: NodeFile], installs: Bool = false) throws {
-        guard try node.isStarted || node.health() == .silent else {
+    private var found: [String: NodeFile] { node.files }
+
+    /// A stopped agent stays stopped, unless `installs` is true. It does not restart for the paths in `equivalent`.
+    init(
+        _ node: NodeFacts, wanted: [String: NodeFile], installs: Bool = false,
+        equivalent: [String] = []
+    ) throws {
+        let survey = node.survey
+        guard survey.isStarted || node.health ?? .silent == .silent else {
             throw CommandFailure(
                 "\(node.name) has an agent that systemd has not started",
                 whatToDo: "End that process first. Its engines continue to run.")
         }
-        let all = wanted.keys.sorted()
-        let found = try node.files(all)
-        let paths = all.filter { path in
+        self.node = node
+        self.wanted = wanted
+        let paths = wanted.keys.sorted().filter { path in
             let isExposed =
-                wanted[path]?.isSecret == true && found[path]?.mode.hasSuffix("00") == false
-            return found[path]?.checksum != wanted[path]?.checksum || isExposed
+                wanted[path]?.isSecret == true && node.files[path]?.mode.hasSuffix("00") == false
+            return node.files[path]?.checksum != wanted[path]?.checksum || isExposed
         }
-        // An operator may have edited a file on the node after the agent has read it.
-        let edited = all.filter { found[$0]?.changed ?? 0 > Int(node[.started]) ?? .max }
-        let isOutdated = (paths + edited).contains { !$0.hasPrefix(ProgramFiles.share) }
-        (self.node, self.wanted, self.found, self.paths) = (node, wanted, found, paths)
-        starts = node.isStarted ? isOutdated : installs
-        enables = installs && !node[.unit].isEmpty && node[.enabled] != "enabled"
-        guard !node[.unit].isEmpty || paths.isEmpty else {
+        self.paths = paths
+        let edited = wanted.keys.filter(node.isEdited)
+        let different = paths.filter { !equivalent.contains($0) }
+        let isOutdated = (different + edited).contains {
+            !$0.hasPrefix(ProgramFiles.share) && $0 != ApplyRecord.path
+        }
+        let starts = survey.isStarted ? isOutdated : installs
+        let enables = installs && survey.hasSystemd && survey[.enabled] != "enabled"
+        self.starts = starts
+        self.enables = enables
+        isRefresh = different.isEmpty && !starts && !enables
+        guard survey.hasSystemd || different.isEmpty else {
             throw CommandFailure(
                 "\(node.name) does not run systemd",
                 whatToDo: "Copy the files by hand, and let your supervisor start `glm-agent run`.")
@@ -49,47 +61,85 @@ struct NodeChange {
     }
 
     var isEmpty: Bool { paths.isEmpty && !starts && !enables }
-    /// Whether the node has no configuration yet.
-    var isFirst: Bool { found[defaultConfiguration] == nil }
-    var restarts: Bool { starts && node.isStarted }
+    var restarts: Bool { starts && node.survey.isStarted }
+    var replacesKey: Bool {
+        files[ApplyRecord.path].map {
+            ApplyRecord($0.text).replacedKeys != node.record.replacedKeys
+        } ?? false
+    }
+    /// The new contents by their paths.
+    var files: [String: NodeFile] { wanted.filter { paths.contains($0.key) } }
 
-    /// The program and the configuration that the node will have.
-    var program: String {
+    // MARK: - Scripts for node.sh
+
+    /// The program that the node will have.
+    func program(in stage: String) -> String {
         paths.contains(ProgramFiles.program) ? "\(stage)/new\(ProgramFiles.program)" : "glm-agent"
     }
-    private var configuration: String {
-        (wanted[defaultConfiguration] == nil ? "" : "\(stage)/check") + defaultConfiguration
+
+    private func put(_ file: NodeFile?, at path: String, mode: String? = nil) -> [UInt8] {
+        guard let file else { return [] }
+        return Array(
+            (shellLine(["put", path, mode ?? file.mode, "\(file.bytes.count)"]) + "\n").utf8)
+            + file.bytes
     }
 
-    /// Copies the files to the stage. Then the new program prints its version and checks the new configuration.
-    func startCheck() throws -> ShellJob {
-        var script = Array("make_stage \(stage)\n".utf8)
-        func put(_ file: NodeFile?, _ path: String, mode: String? = nil) {
-            guard let file else { return }
-            script +=
-                (shellLine(["put", path, mode ?? file.mode, "\(file.bytes.count)"]) + "\n").utf8
-            script += file.bytes
-        }
+    /// What may run before the yes. It has no key, and leaves nothing behind.
+    func trialScript(in stage: String, checksFile: Bool) -> [UInt8] {
+        let script =
+            Array("make_trial_stage \(stage)\n".utf8)
+            + put(files[ProgramFiles.program], at: program(in: stage))
+        guard checksFile else { return script + "check \(stage) \(program(in: stage))\n".utf8 }
+        return script + checkScript(in: stage, isTrial: true)
+    }
+
+    /// Copies the files to the stage, unless those of the node have changed since they were read.
+    func stageScript(in stage: String) -> [UInt8] {
+        let guards = paths.map { shellLine(["expect_checksum", $0, found[$0]?.checksum ?? ""]) }
+        var script = Array((guards + ["make_stage \(stage)"]).text.utf8)
         for path in paths {
             // Keep the mode that the operator chose. But a private file stays private, as it may contain webhook keys.
             let keepsMode = wanted[path]?.isSecret == false && path != ProgramFiles.program
             var mode = keepsMode ? found[path]?.mode : nil
             if wanted[path]?.mode.last == "0" { mode = mode.map { "\($0.dropLast())0" } }
-            put(wanted[path], "\(stage)/new\(path)", mode: mode)
+            script += put(wanted[path], at: "\(stage)/new\(path)", mode: mode)
         }
-        if let file = wanted[defaultConfiguration] {
-            // The copy for the check names the files in the stage.
-            var text = ConfigurationText(file.text, origin: node.name)
-            for (field, _) in SharedConfiguration.fileFields {
-                guard let path = try text.path(field), let named = wanted[path] else { continue }
-                put(named, "\(stage)/check\(path)")
-                text.set("\(field): \(stage)/check\(path)")
-            }
-            put(NodeFile(text.lines.text.utf8), configuration)
-        }
-        script += "check \(stage) \(program) \(configuration)\n".utf8
-        return try node.start(script: script)
+        return script
     }
+
+    /// The new program prints its version, and checks the new configuration. The copy for that names the files in the stage.
+    func checkScript(in stage: String, isTrial: Bool = false) -> [UInt8] {
+        let check = "check \(stage) \(program(in: stage))"
+        guard let file = wanted[defaultConfiguration] else {
+            return Array("\(check) \(defaultConfiguration)\n".utf8)
+        }
+        var text = ConfigurationText(file.text, origin: node.name)
+        if isTrial, text.formerLine != nil { text.set("\(ConfigurationText.formerField): []") }
+        var script: [UInt8] = []
+        for (field, path) in text.namedPaths.sorted(by: <) {
+            guard var named = wanted[path] else { continue }
+            if isTrial, named.isSecret { named = NodeFile(sha256(stage).utf8, mode: named.mode) }
+            script += put(named, at: "\(stage)/check\(path)")
+            text.set("\(field): \("\(stage)/check\(path)".json.compact)")
+        }
+        let copy = "\(stage)/check\(defaultConfiguration)"
+        return script + put(NodeFile(text.lines.text.utf8), at: copy) + "\(check) \(copy)\n".utf8
+    }
+
+    /// Installs the tree `new` or `old` of the stage. The node goes back to the other one if its agent does not reach this health.
+    func installation(
+        of tree: String, in stage: String, expecting health: RemoteNode.Health,
+        within limit: Duration
+    ) -> [String] {
+        guard starts else { return ["place_quietly", "\(stage)/\(tree)"] + paths }
+        let other = tree == "new" ? "old" : "new"
+        return [
+            "activate", "\(stage)/\(tree)", "\(stage)/\(other)", "\(health.rawValue)",
+            "\(Int(limit.inSeconds))",
+        ] + paths
+    }
+
+    // MARK: - The preview
 
     /// What will happen on the node. `version` is the output of the new program.
     func steps(version: Substring) -> [String] {
@@ -98,8 +148,9 @@ struct NodeChange {
         for path in paths where !manuals.contains(path) {
             lines.append("\(found[path] == nil ? "create" : "replace") \(path)")
             if path == ProgramFiles.program {
-                let old = node[.version].isEmpty ? "" : " instead of \(node[.version])"
-                lines.append("  \(version) for \(node[.architecture])\(old)")
+                let old =
+                    node.survey[.version].isEmpty ? "" : " instead of \(node.survey[.version])"
+                lines.append("  \(version) for \(node.survey[.architecture])\(old)")
             } else if let old = found[path], let new = wanted[path], !new.isSecret {
                 lines += changedLines(from: old.text, to: new.text).map { "  " + $0 }
             }
@@ -108,31 +159,8 @@ struct NodeChange {
             lines.append("write \(counted(manuals.count, "file")) in \(ProgramFiles.share)")
         }
         if starts { lines.append(restarts ? "restart the agent" : "start the agent") }
-        if !starts, !node.isStarted { lines.append("leave the agent stopped") }
+        if !starts, !node.survey.isStarted { lines.append("leave the agent stopped") }
         return lines + (enables ? ["enable the unit"] : [])
     }
 
-    /// Installs the new files. The node rolls back by itself if its agent does not reach this health.
-    func start(expecting health: RemoteNode.Health, within limit: Duration) throws -> ShellJob {
-        try node.start(
-            ["keep_old", stage] + paths,
-            starts
-                ? activation("new", or: "old", health, limit) : ["place", "\(stage)/new"] + paths,
-            enables ? ["systemctl", "enable", "--quiet", "glm-agent"] : [])
-    }
-
-    func startUndo(expecting health: RemoteNode.Health, within limit: Duration) throws -> ShellJob {
-        try node.start(
-            starts
-                ? activation("old", or: "new", health, limit) : ["place", "\(stage)/old"] + paths)
-    }
-
-    private func activation(
-        _ tree: String, or other: String, _ health: RemoteNode.Health, _ limit: Duration
-    ) -> [String] {
-        [
-            "activate", "\(stage)/\(tree)", "\(stage)/\(other)", "\(health.rawValue)",
-            "\(Int(limit.inSeconds))",
-        ] + paths
-    }
 }

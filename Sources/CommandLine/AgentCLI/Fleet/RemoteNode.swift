@@ -16,23 +16,28 @@ struct RemoteNode {
     /// The shell command that connects to the node.
     let ssh: String
     let loop: Loop
-    /// The output of `survey`.
-    private var facts: [Substring: Substring] = [:]
+    fileprivate(set) var survey = NodeSurvey()
 
-    enum Fact: Substring {
-        case address, port, user, architecture, program, version, rsync, package, runtime
-        case unit, enabled, started, addresses, joins
-    }
+    /// A node that answers no question in this time counts as silent.
+    static let answerLimit = Duration.seconds(180)
 
     /// The output of `health`.
-    enum Health: Int { case silent, answers, confirmed, ready }
+    enum Health: Int {
+        case silent, answers, confirmed, ready
+
+        var hasMajority: Bool { self == .confirmed || self == .ready }
+    }
 
     /// Empty if the node does not have it.
-    subscript(fact: Fact) -> String { String(facts[fact.rawValue] ?? "") }
+    subscript(fact: NodeSurvey.Fact) -> String { survey[fact] }
 
     var address: String { givenAddress ?? self[.address] }
-    /// Whether systemd runs the agent or tries to start it.
-    var isStarted: Bool { !["inactive", "failed"].contains(self[.unit]) }
+
+    var configurationText: ConfigurationText? {
+        survey.configuration.map {
+            ConfigurationText($0.text, origin: "\(name):\(defaultConfiguration)")
+        }
+    }
 
     var runsAgent: Bool {
         self[.unit] == "active" || self[.unit].isEmpty && !self[.program].isEmpty
@@ -43,19 +48,34 @@ struct RemoteNode {
         shellLine((self[.user] == "root" ? [] : ["sudo", "-n"]) + words)
     }
 
-    /// Starts node.sh, followed by this script.
-    func start(script: some Sequence<UInt8>) throws -> ShellJob {
+    /// Starts node.sh, followed by this script. A heartbeat is an empty line in each second, as long as this process lives.
+    func start(script: some Sequence<UInt8>, sendsHeartbeat: Bool = false) throws -> ShellJob {
         let login = """
             set -- bash -s "$SSH_CONNECTION" "$SSH_AUTH_SOCK"; \
             [ "$(id -u)" = 0 ] || set -- sudo -n "$@"; exec "$@"
             """
-        let command = "\(ssh) \(shellQuoted(shellLine(["sh", "-c", login])))"
+        let heartbeat =
+            sendsHeartbeat
+            ? "{ cat; while kill -0 $PPID && echo; do sleep 1; done; } 2>/dev/null | " : ""
+        // An endless answer must not fill the disk. On this host, the limit would also hit the work itself.
+        let limit = ssh == Self.localShell ? "" : "ulimit -f 262144; "
+        let command = "\(limit)\(heartbeat)\(ssh) \(shellQuoted(shellLine(["sh", "-c", login])))"
         return try ShellJob(loop, name, command: command, input: PackageResources.node_sh + script)
     }
 
     /// Starts the calls one after the other. Bash runs none of them unless all have arrived.
     func start(_ calls: [String]...) throws -> ShellJob {
         try start(script: "{\n\(calls.map(shellLine).text)} </dev/null\n".utf8)
+    }
+
+    /// Where another node reaches this one. The operator or the operator's ssh says that, and never the node itself.
+    func trustedAddress() throws -> String {
+        if let givenAddress { return givenAddress }
+        let settings = try ShellJob(loop, name, command: ssh.replacing(" -T -o", with: " -G -o"))
+            .output()
+        return settings.split(separator: "\n").first { $0.hasPrefix("hostname ") }.map {
+            String($0.trimmingPrefix("hostname "))
+        } ?? name
     }
 
     func health() throws -> Health {
@@ -72,7 +92,10 @@ struct RemoteNode {
             let ranks: [Rank]
         }
 
+        struct Rollout: Decodable {}
+
         let groups: [Group]
+        let rollout: Rollout?
     }
 
     /// Nil if the agent does not answer.
@@ -92,17 +115,27 @@ struct RemoteNode {
 
     /// The groups whose processes the agent reports, such as `decode-0 generation 3`.
     func reportedGroups(onlyServing: Bool = false) throws -> [String] {
-        try (status()?.groups ?? [])
+        let status = try status()
+        // A rollout ends groups on purpose.
+        if onlyServing, status?.rollout != nil { return [] }
+        return (status?.groups ?? [])
             .filter { $0.ranks.contains { $0.pid != nil } && (!onlyServing || $0.serving == true) }
             .map { "\($0.name) generation \($0.generation)" }
     }
 
-    /// The files that exist, by their paths.
-    func files(_ paths: [String]) throws -> [String: NodeFile] {
-        let lines = try start(["describe"] + paths).value().split(separator: "\n")
-        var files: [String: NodeFile] = [:]
-        for (path, line) in zip(paths, lines) { files[path] = NodeFile(described: line) }
-        return files
+}
+
+/// Why a node does not answer.
+struct LoginFailure: Error, Hashable, CustomStringConvertible {
+    let node: String
+    let description: String
+    /// Whether its name or its login leads to a host without its address.
+    var isOtherHost = false
+}
+
+extension [RemoteNode] {
+    func surveyedAgain() throws -> [RemoteNode] {
+        try zip(self, map { try $0.start(["survey"]) }.values()).map { try $0.knowing($1) }
     }
 }
 
@@ -112,42 +145,50 @@ extension RemoteNode {
         + "The field `ssh` of a node, --ssh and $\(sshVariable) say how to connect."
 
     /// Connects to all these nodes.
-    static func connect(_ entries: [NodeEntry], with ssh: String, mayBeLocal: Bool = true) throws
+    static func connect(
+        _ entries: [NodeEntry], with ssh: String, mayBeLocal: Bool = true, settles: Bool = false
+    ) throws
         -> [RemoteNode]
     {
-        let (nodes, failures) = try reach(entries, with: ssh, mayBeLocal: mayBeLocal)
+        let (nodes, failures) = try reach(
+            entries, with: ssh, mayBeLocal: mayBeLocal, settles: settles)
         guard failures.isEmpty else {
             throw CommandFailure(
-                failures.joined(separator: "\n  "), whatToDo: "Nothing was changed. " + loginAdvice)
+                failures.map(\.description).joined(separator: "\n  "),
+                whatToDo: "Nothing was changed. " + loginAdvice)
         }
         return nodes
     }
 
     /// The nodes that answer, in the order of the entries, and why the others do not. The search ends early at a node that `isEnough`.
+    /// With `settles`, each node first completes the step of a command that was interrupted.
     static func reach(
-        _ entries: [NodeEntry], with ssh: String, mayBeLocal: Bool = true,
+        _ entries: [NodeEntry], with ssh: String, mayBeLocal: Bool = true, settles: Bool = false,
         until isEnough: (RemoteNode) -> Bool = { _ in false }
-    ) throws -> (nodes: [RemoteNode], failures: [String]) {
+    ) throws -> (nodes: [RemoteNode], failures: [LoginFailure]) {
         let loop = try Loop()
         var untried = entries.map { ways(to: $0, with: ssh, mayBeLocal: mayBeLocal, loop)[...] }
-        var jobs: [ShellJob?] = try untried.map { try $0.first?.start(["survey"]) }
-        var (nodes, failures) = (
-            entries.map { _ in RemoteNode?.none }, entries.map { _ in [String]() }
-        )
+        func ask(_ index: Int) throws -> ShellJob? {
+            try untried[index].first?.start(settles ? ["settle"] : [], ["survey"])
+        }
+        var jobs = try entries.indices.map(ask)
+        var nodes = entries.map { _ in RemoteNode?.none }
+        var failures = entries.map { _ in [LoginFailure]() }
         while jobs.contains(where: { $0 != nil }),
             !nodes.contains(where: { $0.map(isEnough) ?? false })
         {
-            _ = loop.run(within: .seconds(60)) { jobs.contains { $0?.hasEnded ?? false } }
-            for case (let index, let job?) in jobs.enumerated() where job.hasEnded {
+            let isLate = !loop.run(within: answerLimit) { jobs.contains { $0?.hasEnded ?? false } }
+            for case (let index, let job?) in jobs.enumerated() where job.hasEnded || isLate {
                 jobs[index] = nil
+                let name = entries[index].name
                 do {
+                    if isLate { throw CommandFailure("\(name): the login has timed out") }
                     nodes[index] = try untried[index].popFirst()?.knowing(job.value())
                 } catch {
-                    failures[index].append("\(error)")
+                    failures[index].append(
+                        error as? LoginFailure ?? LoginFailure(node: name, description: "\(error)"))
                     // A host that is switched off is silent at its address too.
-                    if !"\(error)".contains("timed out") {
-                        jobs[index] = try untried[index].first?.start(["survey"])
-                    }
+                    if !"\(error)".contains("timed out") { jobs[index] = try ask(index) }
                 }
             }
         }
@@ -155,6 +196,16 @@ extension RemoteNode {
             nodes.compactMap { $0 },
             zip(nodes, failures).filter { $0.0 == nil }.flatMap(\.1).uniqued
         )
+    }
+
+    private static let localShell = "setsid --wait sh -c"
+
+    /// Nil unless this is root on a node with systemd.
+    static func thisNode() throws -> RemoteNode? {
+        guard geteuid() == 0, Files.exists(defaultConfiguration),
+            Files.exists("/run/systemd/system")
+        else { return nil }
+        return RemoteNode(name: "this node", givenAddress: nil, ssh: localShell, loop: try Loop())
     }
 
     /// The ways to a node. Root needs no login on its own host.
@@ -168,40 +219,30 @@ extension RemoteNode {
             "-T -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15 -o LogLevel=ERROR"
         let commands =
             mayBeLocal && geteuid() == 0 && entry.isThisHost
-            ? ["setsid --wait sh -c"]
+            ? [localShell]
             : entry.destinations.map { "\(ssh) \(options) -- \(shellQuoted($0))" }
         return commands.map {
             RemoteNode(name: entry.name, givenAddress: entry.address, ssh: $0, loop: loop)
         }
     }
 
-    private func knowing(_ survey: String) throws -> RemoteNode {
-        guard survey.hasPrefix("address=") else {
-            throw CommandFailure(
-                "\(name): the login prints text: \(survey.prefix { !$0.isNewline }.printable)",
-                whatToDo:
-                    "Change ~/.bashrc so that it prints nothing in a non-interactive shell. scp needs this too."
-            )
-        }
+    fileprivate func knowing(_ output: String) throws -> RemoteNode {
         var node = self
-        for line in survey.split(separator: "\n") {
-            let key = line.prefix { $0 != "=" }
-            node.facts[key] = line.dropFirst(key.count + 1)
-        }
+        node.survey = try NodeSurvey(output, of: name)
         // In the user's ssh, the same name may stand for a node of another cluster.
         let addresses = node[.addresses].split(separator: " ").map(String.init)
         if let givenAddress, !givenAddress.hasPrefix("127."), !addresses.isEmpty,
             !addresses.contains(NumericAddress(givenAddress)?.text ?? "")
         {
-            throw CommandFailure(Self.otherHost(name, givenAddress))
+            throw LoginFailure(
+                node: name,
+                description:
+                    "\(name): ssh leads to a host that does not have the address \(givenAddress)",
+                isOtherHost: true)
         }
         return node
     }
 
-    /// The failure of a node whose name or login leads to a host without its address.
-    static func otherHost(_ name: String, _ address: String) -> String {
-        "\(name): ssh leads to a host that does not have the address \(address)"
-    }
 }
 
 extension Invocation {
@@ -216,6 +257,11 @@ extension Invocation {
         return entries
     }
 
+    /// Refuses nodes of another cluster. With --nodes, the operator has chosen the hosts, and no file counts.
+    func checkIdentity(of nodes: [RemoteNode]) throws {
+        if !arguments.has(.hosts) { try nodes.checkIdentity(access.file()) }
+    }
+
     func nodeEntry(_ word: Substring) throws -> NodeEntry {
         let login = String(word.prefix { $0 != "=" })
         let name = String(login.split(separator: "@").last ?? "")
@@ -224,34 +270,5 @@ extension Invocation {
             throw misuse("a node is [USER@]HOST[=ADDRESS], not \"\(word)\"")
         }
         return NodeEntry(name: name, address: address?.text, login: login)
-    }
-}
-
-/// A file that a node has or should have.
-struct NodeFile {
-    /// Empty for a large file that was read from a node.
-    let bytes: [UInt8]
-    let mode: String
-    let checksum: String
-    /// The time of the last change on the node, in seconds since 1970.
-    var changed = 0
-
-    var isSecret: Bool { mode == "600" }
-    var text: String { String(decoding: bytes, as: UTF8.self) }
-
-    init(_ content: some Sequence<UInt8>, mode: String = "644") {
-        bytes = Array(content)
-        self.mode = mode
-        checksum = sha256(bytes: bytes)
-    }
-
-    /// Reads a line of `describe`. Nil if the file is missing.
-    fileprivate init?(described line: Substring) {
-        let words = line.split(separator: " ", omittingEmptySubsequences: false)
-        guard words.count == 4, let time = Int(words[1]) else { return nil }
-        (mode, checksum) = (String(words[0]), String(words[2]))
-        let digits = words[3].compactMap(\.hexDigitValue)
-        bytes = (0..<digits.count / 2).map { UInt8(digits[2 * $0] * 16 + digits[2 * $0 + 1]) }
-        changed = time
     }
 }

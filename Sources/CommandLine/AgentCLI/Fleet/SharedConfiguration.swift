@@ -15,7 +15,9 @@ struct ConfigurationText {
     let origin: String
 
     init(_ text: String, origin: String) {
-        lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).map(
+        lines = text.split(
+            omittingEmptySubsequences: false, whereSeparator: { $0 == "\n" || $0 == "\r\n" }
+        ).map(
             String.init)
         if lines.last == "" { lines.removeLast() }
         self.origin = origin
@@ -37,6 +39,28 @@ struct ConfigurationText {
         try YAMLNode(parsing: lines.text, file: origin)[field]
     }
 
+    /// Nil also if the text has a syntax error, because `apply` must be able to replace such a file.
+    func scalar(_ field: String) -> String? { try? value(field)?.scalarText }
+
+    /// The shared files on a node, by their fields. An invalid path is left out.
+    var namedPaths: [String: String] {
+        SharedConfiguration.fileFields.reduce(into: [:]) {
+            $0[$1.name] = (try? path($1.name)).flatMap(NodePath.init)?.text
+        }
+    }
+
+    static let standardStateDirectory = "/var/lib/glm-agent"
+
+    var stateDirectory: String {
+        guard let path = try? path("state_directory") else { return Self.standardStateDirectory }
+        return NodePath(path)?.text ?? path
+    }
+
+    /// This file shows that an agent has used the state directory.
+    var identityPath: String { "\(stateDirectory)/consensus/identity" }
+
+    var formerLine: String? { lines.first { $0.hasPrefix(Self.formerField + ":") } }
+
     func nodes() throws -> [NodeEntry] {
         try (value("nodes")?.elements ?? []).compactMap { entry in
             (entry["address"] ?? entry).scalarText.map {
@@ -48,12 +72,7 @@ struct ConfigurationText {
     }
 
     /// The shared settings outside of the deployment, without comments and layout.
-    func nodeSettings() throws -> [String] {
-        let ignored = DeploymentFile.fields + [Self.formerField]
-        return try (YAMLNode(parsing: shared.lines.text, file: origin).members ?? [])
-            .filter { !ignored.contains($0.name) }.map { "\($0.name): \($0.value.asJSON.compact)" }
-            .sorted()
-    }
+    var nodeSettings: [String] { AgentConfiguration.sharedSettings(in: lines.text) }
 
     static let formerField = "also_allow"
 
@@ -136,7 +155,10 @@ struct SharedConfiguration {
     }
 
     var profile: NodeFile? { named["profile_file"] }
-    var apiKey: NodeFile? { named["api_key_file"] }
+    var apiKey: NodeFile? {
+        get { named["api_key_file"] }
+        set { named["api_key_file"] = newValue }
+    }
 
     /// Nil if the file has a mistake.
     var allowance: Allowance? {
@@ -145,38 +167,21 @@ struct SharedConfiguration {
     }
 
     /// The files that a node should have, by their paths. `current` is what the node has now.
-    func files(replacing current: SharedConfiguration?, adding lines: [String] = []) throws
-        -> [String: NodeFile]
+    func files(replacing current: SharedConfiguration?, adding lines: [String] = []) -> [String:
+        NodeFile]
     {
         var own = text.adapted(to: current?.text)
         for line in lines { own.set(line) }
         var files = [defaultConfiguration: NodeFile(own.lines.text.utf8, mode: "640")]
         for (field, mode) in Self.fileFields {
             let file = (field == "secret_file" ? current?.token : nil) ?? named[field]
-            if let file, let path = try own.path(field) {
+            if let file, let path = own.namedPaths[field] {
                 files[path] = NodeFile(file.bytes, mode: mode)
             }
         }
         return files
     }
 
-    /// Takes the text and the profile of a node.
-    mutating func adopt(_ other: SharedConfiguration) {
-        (text, named["profile_file"]) = (other.text, other.named["profile_file"])
-    }
-
-    /// Takes the files that this machine does not have from the first node that has them.
-    mutating func complete(from nodes: [SharedConfiguration?]) throws {
-        for case let node? in nodes {
-            secret = secret ?? node.secret
-            for (field, _) in Self.fileFields where named[field] == nil {
-                guard node.named[field] != nil else { continue }
-                if try node.text.path(field) == text.path(field) {
-                    named[field] = node.named[field]
-                }
-            }
-        }
-    }
 }
 
 extension SharedConfiguration {
@@ -192,25 +197,6 @@ extension SharedConfiguration {
         self.init(text: text, named: named)
     }
 
-    /// Reads the configuration of a node. Nil if the node has none.
-    init?(of node: RemoteNode) throws {
-        guard let text = try node.configurationText() else { return nil }
-        // A file with a syntax error names no other files. `apply` must be able to replace it.
-        let paths = Self.fileFields.compactMap { field in
-            (try? text.path(field.name)).map { (field: field.name, path: $0) }
-        }
-        let files = try node.files(paths.map(\.path))
-        self.init(text: text, named: paths.reduce(into: [:]) { $0[$1.field] = files[$1.path] })
-    }
-
-}
-
-extension RemoteNode {
-    func configurationText() throws -> ConfigurationText? {
-        try files([defaultConfiguration])[defaultConfiguration].map {
-            ConfigurationText($0.text, origin: "\(name):\(defaultConfiguration)")
-        }
-    }
 }
 
 extension NodeFile {
@@ -232,8 +218,10 @@ func changedLines(from old: String, to new: String) -> [String] {
     let difference = new.lines.difference(from: old.lines)
     return (difference.removals + difference.insertions).map { change in
         switch change {
-        case .remove(let offset, _, _): "- \(offset + 1): \(shownOld[offset].printable)"
-        case .insert(let offset, _, _): "+ \(offset + 1): \(shownNew[offset].printable)"
+        case .remove(let offset, _, _):
+            "- \(offset + 1): \(shownOld.dropFirst(offset).first?.printable ?? "")"
+        case .insert(let offset, _, _):
+            "+ \(offset + 1): \(shownNew.dropFirst(offset).first?.printable ?? "")"
         }
     }
 }

@@ -49,6 +49,12 @@ final class ShellJob {
     /// The standard output, whatever the exit code is.
     func output() throws -> String { try text(of: results.output) }
 
+    /// The standard output of a command that may still run.
+    func outputSoFar() throws -> String {
+        String(
+            decoding: try results.output.read(at: 0, count: results.output.length()), as: UTF8.self)
+    }
+
     /// The subject and the lines of standard error, or else the exit code.
     func complaint() throws -> String {
         let lines = try text(of: results.errors).split(whereSeparator: \.isNewline).map(\.printable)

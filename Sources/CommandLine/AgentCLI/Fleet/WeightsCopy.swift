@@ -53,6 +53,7 @@ struct WeightsCopy {
         if invocation.arguments.has(.preview) { return .success }
         guard try replaced == 0 || invocation.confirms("this replaces \(counted(replaced, "file"))")
         else { return .failure }
+        try invocation.lock.take(.weights, on: targets.map(\.node), for: "weights")
         // The first attempt may resume a partial copy of an older file. The second attempt starts at the first byte.
         for _ in 1...2 where !targets.isEmpty { targets = try copy(to: targets) }
         guard targets.isEmpty else {
@@ -69,14 +70,16 @@ struct WeightsCopy {
 
     /// The files of each node. With --checksum, the SHA-256 of each file replaces its fingerprint.
     private func list(_ nodes: [RemoteNode]) throws -> [[File]] {
-        let lists = try nodes.map { try $0.start(["list_weights", directory]) }.values()
-            .map { try [File](json: JSONValue(parsing: $0.or("[]"))) }
+        let lists = try zip(
+            nodes, nodes.map { try $0.start(["list_weights", directory]) }.values()
+        )
+        .map { try WeightsAnswers.files($1, of: $0.name) }
         guard invocation.arguments.has(.checksum) else { return lists }
         console.out("reading all files on \(counted(nodes.count, "node"))")
         let jobs = try zip(nodes, lists).map {
             try checksums($1.map(\.name), in: directory, on: $0)
         }
-        return try zip(lists, jobs.values().map(byName)).map { files, sums in
+        return try zip(lists, jobs.values().map(WeightsAnswers.byName)).map { files, sums in
             files.map { File(name: $0.name, bytes: $0.bytes, fingerprint: sums[$0.name]) }
         }
     }
@@ -89,8 +92,8 @@ struct WeightsCopy {
 
     /// How many bytes of each file have arrived.
     private func arrived(at target: Target) throws -> [Int] {
-        let sizes = byName(try target.node.start(["sizes", partial]).value())
-        return target.files.map { min($0.bytes, sizes[$0.name].flatMap { Int($0) } ?? 0) }
+        let sizes = WeightsAnswers.byName(try target.node.start(["sizes", partial]).value())
+        return target.files.map { min($0.bytes, max(0, sizes[$0.name].flatMap { Int($0) } ?? 0)) }
     }
 
     private func checkSpace(_ target: Target) throws {
@@ -115,9 +118,9 @@ struct WeightsCopy {
         let complete = zip(targets, jobs).filter { $1.succeeds() }.map(\.0)
         console.out("verifying the SHA-256 of the files on \(counted(complete.count, "node"))")
         let found = try complete.map { try checksums($0.names, in: partial, on: $0.node) }.values()
-        let expected = byName(try hashing.value())
+        let expected = WeightsAnswers.byName(try hashing.value())
         var rest: [Target] = []
-        for (target, sums) in zip(complete, found.map(byName)) {
+        for (target, sums) in zip(complete, found.map(WeightsAnswers.byName)) {
             let right = target.names.filter { sums[$0] != nil && sums[$0] == expected[$0] }
             try target.node.start(["accept", partial] + right).value()
             let wrong = target.files.filter { !right.contains($0.name) }
@@ -132,7 +135,10 @@ struct WeightsCopy {
     private func send(to target: Target, from offsets: [Int]) throws -> ShellJob {
         let node = target.node
         let keys = try node.start(["make_parents", partial] + target.names, ["host_keys"]).value()
-        let meet = shellLine(["meet", node[.user], node.address, node[.port], keys])
+        let meet = shellLine([
+            "meet", node[.user], try node.trustedAddress(), node[.port],
+            WeightsAnswers.hostKeys(keys),
+        ])
         let peer = "$peer \(shellQuoted(node.name))"
         let login = try source.start(script: "\(meet); \(peer) true\n".utf8)
         let isDirect = login.succeeds()
@@ -149,7 +155,7 @@ struct WeightsCopy {
             let read = ["tail", "-c", "+\(offset + 1)", "\(directory)/\(file.name)"]
             let dd = [
                 "dd", "of=\(partial)/\(file.name)", "bs=1M", "seek=\(offset)", "oflag=seek_bytes",
-                "status=none",
+                "count=\(file.bytes - offset)", "iflag=count_bytes,fullblock", "status=none",
             ]
             let write = shellQuoted(node.asRoot(dd))
             return isDirect
@@ -162,7 +168,7 @@ struct WeightsCopy {
                 shellLine(
                     [
                         "send_with_rsync", directory, "\(host):\(partial)",
-                        node.asRoot([node[.rsync]]),
+                        node.asRoot(["rsync"]),
                     ] + target.names)
             ]
         }
@@ -197,16 +203,6 @@ struct WeightsCopy {
         }
         console.redraw("")
     }
-}
-
-/// Reads the output of `sizes` and `checksums`.
-private func byName(_ output: String) -> [String: String] {
-    var values: [String: String] = [:]
-    for entry in output.split(separator: "\0") {
-        let value = entry.prefix { $0 != " " }
-        values[String(entry.dropFirst(value.count + 2))] = String(value)
-    }
-    return values
 }
 
 private func size(_ bytes: Int) -> String {

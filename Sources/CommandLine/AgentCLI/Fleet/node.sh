@@ -6,6 +6,33 @@ umask 022
 export LC_ALL=C PATH=/usr/local/bin:/usr/bin:/usr/sbin:/bin:/sbin:$PATH SSH_CONNECTION=$1 SSH_AUTH_SOCK=$2
 configuration=/etc/glm-agent/agent.yaml
 lock=/run/glm-agent-install.lock
+change_lock=/run/glm-agent-change.lock
+
+# --- One change at a time
+
+# hold_lock SUBJECT HOLDER STAGE prints `locked`, or who has the lock. It keeps the lock while lines arrive.
+hold_lock() {
+    local file=/run/glm-agent-$1.lock
+    umask 077
+    trap '' HUP PIPE
+    exec 8>>"$file"
+    flock --wait 3 8 || { head -n 1 "$file" && exit; }
+    echo "$2" >"$file"
+    echo locked
+    while read -r -t 60 _; do touch --no-create "$file"; done
+    remove_stage "$3"
+    exit
+}
+
+holder() { [ ! -e $change_lock ] || flock --shared --wait "${1:-0}" $change_lock true || head -n 1 $change_lock; }
+
+# Waits until a command that has just ended has left this node.
+settle() {
+    [ ! -e $lock ] || flock --wait 150 $lock true || true
+    holder 3 >/dev/null
+    # A holder without a heartbeat has lost its link, and its lock ends soon.
+    while [ -n "$(holder 1)" ] && [ -z "$(find $change_lock -newermt '-3 seconds')" ] && [ $SECONDS -lt 70 ]; do :; done
+}
 
 # --- The state of the node
 
@@ -49,7 +76,8 @@ survey() {
     printf '%s\n' "address=$address" "port=$port" "user=${SUDO_USER:-root}" "architecture=$(uname -m)" \
         "program=$(command -v glm-agent)" "version=$(glm-agent version)" "rsync=$(command -v rsync)" \
         "package=$(package)" "runtime=$(command -v docker podman nerdctl | head -n 1)" \
-        "joins=$(grep -cs '^join: *true' $configuration)" "addresses=$(ip -o address | sed -E 's|.* inet6? ([^ /]*).*|\1|' | tr '\n' ' ')"
+        "holder=$(holder)" "configuration=$(describe $configuration)" \
+        "addresses=$(ip -o address | sed -E 's|.* inet6? ([^ /]*).*|\1|' | tr '\n' ' ')"
     [ -d /run/systemd/system ] || return 0
     printf '%s\n' "unit=$(unit ActiveState)" "enabled=$(unit UnitFileState)" \
         "started=$(date +%s -d "$(unit ExecMainStartTimestamp)")"
@@ -60,6 +88,7 @@ describe() {
     local path
     for path; do
         if [ ! -e "$path" ]; then echo missing && continue; fi
+        [ -f "$path" ] || { echo "$path is no regular file" >&2 && return 1; }
         printf '%s %s ' "$(stat -L -c '%a %Y' "$path")" "$(sha256sum <"$path" | cut -c-64)"
         if [ "$(stat -L -c %s "$path")" -le 1048576 ]; then od -An -v -tx1 "$path" | tr -d ' \n'; fi
         echo
@@ -76,7 +105,32 @@ make_stage() {
 
 # remove_stage STAGE waits until `activate` no longer needs the files. If going back has failed, the stage has the
 # only copy of the old files, so it stays.
-remove_stage() { flock $lock true && { [ -e "$1/keep" ] || rm -rf "$1"; }; }
+remove_stage() (
+    [ -d "$1" ] || exit 0
+    exec 9>$lock
+    flock 9
+    [ -e "$1/keep" ] || rm -rf "$1"
+)
+
+# use_stage TREE keeps the stage until this script ends. Without it, `place` would remove the files.
+use_stage() {
+    trap '' HUP PIPE
+    exec 9>$lock
+    flock 9
+    [ -d "${1%/*}" ] || { echo "this command has lost its lock" >&2 && exit 1; }
+}
+
+# make_trial_stage STAGE makes a stage that ends with this script.
+make_trial_stage() {
+    trial=$1
+    trap 'rm -rf "$trial"' EXIT
+    install -d -m 700 "$trial"
+}
+
+# expect_checksum PATH SHA256. The checksum of a missing file is empty.
+expect_checksum() {
+    [ "$([ ! -e "$1" ] || sha256sum <"$1" | cut -c-64)" = "$2" ] || { echo "$1 has changed since the preview" >&2 && exit 1; }
+}
 
 # put PATH MODE SIZE writes the next bytes of the standard input into a file.
 put() {
@@ -85,11 +139,12 @@ put() {
     chmod "$2" "$1"
 }
 
-# check STAGE PROGRAM CONFIGURATION prints the version and the warnings. Messages name the final paths.
+# check STAGE PROGRAM [CONFIGURATION] prints the version and the warnings. Messages name the final paths.
 check() {
     local report
     "$2" version ||
         { echo "the program does not start here; it needs glibc 2.31, and a wheel or an archive for $(uname -m)" >&2 && exit 1; }
+    [ $# = 3 ] || return 0
     report=$("$2" check --config "$3" 2>&1 >/dev/null | sed "s|$1/check||g; s/^glm-agent: //") ||
         { echo "$report" >&2 && exit 1; }
     echo "$report"
@@ -117,7 +172,28 @@ place() {
             rm -f "$path"
         fi || { rm -f "$path.glm-new"; return 1; }
     done
-    systemctl daemon-reload
+    [ ! -d /run/systemd/system ] || systemctl daemon-reload
+}
+
+# place_quietly TREE PATH… installs files that need no restart. They get the time of the old agent.yaml, because a newer
+# file asks for one.
+place_quietly() {
+    use_stage "$1"
+    [ ! -d "$1" ] || [ ! -e $configuration ] || find "$1" -type f -exec touch --reference $configuration {} +
+    place "$@"
+}
+
+# remove_lines PATH LINE…
+remove_lines() {
+    local line
+    for line in "${@:2}"; do [ ! -e "$1" ] || sed -i "/^$line\$/d" "$1"; done
+}
+
+# refresh STAGE PATH…
+refresh() {
+    keep_old "$@"
+    place_quietly "$1/new" "${@:2}"
+    rm -r "$1"
 }
 
 # await HEALTH SECONDS waits until one process of the agent has had this health five times in a row.
@@ -137,16 +213,21 @@ await() {
     done
 }
 
-restart() { systemctl stop glm-agent && systemctl start --no-block glm-agent && await "$@"; }
+restart() {
+    systemctl stop glm-agent || return
+    # The restarts of an earlier file must not count against this one. A new unit has nothing to reset.
+    systemctl reset-failed glm-agent 2>/dev/null || true
+    systemctl start --no-block glm-agent && await "$@"
+}
 
 # activate TREE FALLBACK HEALTH SECONDS PATH… installs files and restarts the agent. If the agent does not reach the
 # health, the node goes back to the fallback. The exit code is then 10, or 11 if that has not helped.
 # The node completes these steps even if the connection breaks.
 activate() {
     local before since code=10
-    trap '' HUP PIPE
-    exec 9>$lock
-    flock 9
+    use_stage "$1"
+    # A router that has started before this time has the old key.
+    [ "${1##*/}" != new ] || [ ! -d "$1" ] || find "$1" -type f -exec touch {} +
     before=$(unit ActiveState) since=$(date +%s)
     if place "$1" "${@:5}" && restart "$3" "$4"; then return; fi
     set +e
@@ -164,7 +245,15 @@ activate() {
     exit $code
 }
 
-# uninstall PATH… removes the agent, and these paths. Engines that no order has stopped are in the cgroup of the unit.
+# remove_state DIRECTORY removes only what an agent writes, because the directory may have other things.
+remove_state() (
+    cd "$1" 2>/dev/null || exit 0
+    rm -rf --one-file-system shards/{mixed,prefill,decode,router,store}*.g[0-9]*.r[0-9]* compile-cache/since-[0-9]*
+    rm -f consensus{,.set-aside-*}/{identity,lock,log} starts.json host-tuning.json firewall.nft
+    rmdir consensus{,.set-aside-*} shards compile-cache 2>/dev/null || true
+)
+
+# uninstall STATE_DIRECTORY FILE… removes the agent. Engines that no order has stopped are in the cgroup of the unit.
 uninstall() {
     if [ "$(unit LoadState)" != not-found ]; then
         systemctl disable --now --quiet glm-agent
@@ -175,10 +264,14 @@ uninstall() {
     for runtime in $(command -v docker podman nerdctl); do
         { "$runtime" ps --quiet --filter label=glm-agent 2>/dev/null || true; } | xargs --no-run-if-empty "$runtime" rm --force >/dev/null
     done
-    if [ -e $configuration ] && command -v glm-agent >/dev/null; then glm-agent untune >&2; fi
-    rm -rf --one-file-system -- "$@" $commands $lock /run/glm-agent /usr/local/bin/glm-agent /usr/local/lib/glm-agent-stage-* \
-        /etc/systemd/system/glm-agent.service{,.d} /usr/local/share/{,doc/,bash-completion/completions/}glm-agent \
+    # The exit code 2 means a file that no agent can read.
+    if [ -e $configuration ] && command -v glm-agent >/dev/null; then glm-agent untune >&2 || [ $? = 2 ]; fi
+    rm -f -- "${@:2}"
+    remove_state "$1"
+    rm -rf --one-file-system -- $commands /run/glm-agent-{install,change,weights}.lock /run/glm-agent /usr/local/bin/glm-agent /usr/local/lib/glm-agent-stage-* \
+        /etc/systemd/system/glm-agent.service{,.d/containers.conf} /usr/local/share/{,doc/,bash-completion/completions/}glm-agent \
         /usr/local/share/{man/man8/glm-agent.8*,zsh/site-functions/_glm-agent,fish/vendor_completions.d/glm-agent.fish}
+    rmdir /var/lib/glm-agent /etc/systemd/system/glm-agent.service.d 2>/dev/null || true
     [ ! -e "${configuration%/*}" ] || find "${configuration%/*}" -type d -empty -delete
     systemctl daemon-reload
 }

@@ -26,9 +26,11 @@ extension OptionSpec {
 extension Invocation {
     /// Shows the preview of an order, asks if it interrupts the service, gives it, and waits until its goal is reached.
     /// `goal` makes the goal from the answer and the status before the order. Without one, the command does not wait.
+    /// `warnings` need a yes too. `afterYes` runs just before the order is given.
     func order(
-        _ path: String, _ order: OrderBody,
-        until goal: ((_ answer: OrderAnswer, _ before: ClusterStatus) -> any Goal)? = nil
+        _ path: String, _ order: OrderBody, warnings: [String] = [],
+        until goal: ((_ answer: OrderAnswer, _ before: ClusterStatus) throws -> any Goal)? = nil,
+        afterYes: () throws -> Void = {}
     ) throws -> ExitCode {
         let limit = try waitLimit()
         var body = order
@@ -40,11 +42,23 @@ extension Invocation {
         ) { try control.post(path, body) }
         let view = PreviewView(preview: dryRun.preview, screen: console.screen)
         if arguments.has(.preview) { return show(dryRun) { _ in view.text } }
-        let isNews = accepted.map { dryRun.preview.interrupts && !$0.interrupts } ?? true
-        if isNews { prose?.show(view.text) }
-        if isNews, dryRun.preview.interrupts, try !confirms("this order interrupts the service") {
-            return .failure
+        let interrupts = dryRun.preview.interrupts
+        if let consent {
+            if interrupts, !consent.interrupts, !arguments.has(.yes) {
+                throw CommandFailure.outdatedPreview
+            }
+        } else {
+            prose?.show(view.text + (arguments.has(.yes) ? warnings.text : ""))
+            let reasons = warnings + (interrupts ? ["this order interrupts the service"] : [])
+            if !reasons.isEmpty, !arguments.has(.yes) {
+                guard try confirms(reasons.joined(separator: "; ")) else { return .failure }
+                let again: PreviewAnswer = try control.post(path, body)
+                guard again.preview.steps == dryRun.preview.steps else {
+                    throw CommandFailure.outdatedPreview
+                }
+            }
         }
+        try afterYes()
         (body.dryRun, body.interrupt) = (nil, dryRun.preview.interrupts)
         let answer: OrderAnswer = try control.post(path, body)
         let agreed = JSONValue(merging: answer, dryRun)
@@ -95,7 +109,11 @@ extension Invocation {
         }
         var outcome = Outcome()
         switch ending {
-        case .reached(let text): if !text.isEmpty { prose?.out(text) }
+        case .reached(let text):
+            // A plan is done only after its last step.
+            if !text.isEmpty {
+                prose?.out(consent == nil ? text : String(text.trimmingPrefix("done: ")))
+            }
         case .impossible(let text), .late(let text):
             console.complain(text)
             outcome = Outcome(done: false, why: text)

@@ -14,22 +14,8 @@ import Profiles
             text: text, named: ["secret_file": NodeFile("glm-join-1".utf8)])
         let member = SharedConfiguration(
             text: text, named: ["secret_file": NodeFile("shared".utf8)])
-        #expect(try member.files(replacing: joined)["/secret"]?.text == "glm-join-1")
-        var pushed = joined
-        try pushed.complete(from: [joined, member])
-        #expect(try pushed.files(replacing: member)["/secret"]?.text == "shared")
-    }
-
-    @Test func `a node without the API key gets that of another node`()
-        throws
-    {
-        let text = ConfigurationText("api_key_file: /key", origin: "")
-        let old = SharedConfiguration(text: text, named: ["api_key_file": NodeFile("PRIVATE".utf8)])
-        let new = SharedConfiguration(text: text)
-        var pushed = new
-        try pushed.complete(from: [new, old])
-        let file = try #require(try pushed.files(replacing: new)["/key"])
-        #expect(file.text == "PRIVATE" && file.isSecret)
+        #expect(member.files(replacing: joined)["/secret"]?.text == "glm-join-1")
+        #expect(joined.secret == nil)
     }
 
     @Test(arguments: ["KEY: PRIVATE-1", "--api-key: two PRIVATE", "URL: http://me:PRIVATE@h"])
@@ -80,10 +66,10 @@ import Profiles
         let text = ConfigurationText(Self.file, origin: "")
         let same = ConfigurationText(
             "# new\njoin: true\n" + Self.file.replacing("old", with: "new"), origin: "")
-        #expect(try same.nodeSettings() == text.forNodes(allowing: []).nodeSettings())
+        #expect(try same.nodeSettings == text.forNodes(allowing: []).nodeSettings)
         #expect(
-            try ConfigurationText(Self.file + "\nfirewall: apply", origin: "").nodeSettings()
-                != text.nodeSettings())
+            ConfigurationText(Self.file + "\nfirewall: apply", origin: "").nodeSettings
+                != text.nodeSettings)
     }
 
     @Test func `a list of keys is hidden in a difference, and the lines keep their numbers`() {

@@ -1,0 +1,73 @@
+// The preview of `apply` with a whole agent.yaml.
+
+import Base
+import ClusterState
+import Planning
+import Profiles
+
+struct FleetPlanView {
+    let plan: FleetPlan
+
+    var text: String {
+        let steps = ["the steps:"] + plan.steps.enumerated().map { "  \($0 + 1). \(text(of: $1))" }
+        guard let old = plan.facts.cluster?.state.deployment else { return steps.text }
+        var lines = plan.target.changes(from: old).map {
+            "\($0.setting): \($0.old ?? "nothing") -> \($0.new ?? "nothing")".printable
+        }
+        let key = plan.target.profile.routerKey
+        if old.profile.routerKey != nil, key == nil {
+            lines.append("the routers no longer demand a key")
+        } else if old.profile.routerKey != key || !plan.staleRouters.isEmpty {
+            lines.append(
+                "warning: the routers restart with the new key. A router takes only one key, so the requests of a client fail until it sends that one"
+            )
+        }
+        return (steps + lines).text
+    }
+
+    func text(of step: FleetPlan.Step) -> String {
+        func list(_ names: [some CustomStringConvertible]) -> String {
+            names.map(\.description).joined(separator: ", ")
+        }
+        return switch step {
+        case .stageFiles: "the nodes get the new files, and check them"
+        case .uncordon(let nodes): "the cordon of an earlier `apply` ends on \(list(nodes))"
+        case .forget(let node) where plan.reinstalled.contains(node):
+            "the cluster forgets the lost key of \(node)"
+        case .forget(let node):
+            "\(node) leaves the cluster. It does not answer, so it keeps its keys until: glm-agent uninstall --nodes \(node)"
+        case .startAgents(let nodes): "the agent starts on \(list(nodes))"
+        case .changeFiles(let node): "\(node) replaces its files"
+        case .planAgain: "the agents tell what runs, and a second plan follows"
+        case .join(let nodes):
+            list(
+                nodes.map {
+                    "\($0.node) joins the cluster\(plan.reinstalled.contains($0.node) ? " again" : "")"
+                })
+        case .restartRouter(let router): "\(router) restarts with the new key"
+        case .cordon(let nodes): "no new group may use \(list(nodes))"
+        case .deploy: "the deployment changes"
+        case .awaitGroups: "the groups of \(plan.target.profile.name) serve"
+        case .drain(let nodes): "the groups leave \(list(nodes))"
+        case .remove(let node): "\(node) leaves the cluster, and glm-agent is removed there"
+        case .refreshFiles(let nodes): "the file is copied to \(list(nodes)); no agent restarts"
+        }
+    }
+}
+
+extension Revision {
+    /// For example `revision 4 of user root for alice@laptop at 2026-…`.
+    var signature: String {
+        guard case .order(let requester) = author else { return "revision \(number) of \(time)" }
+        return "revision \(number) of \(requester?.name.printable ?? "an operator") at \(time)"
+    }
+}
+
+extension ReplicatedState {
+    /// A warning for each revision that this deployment takes back.
+    func undoWarnings(_ new: Deployment) -> [String] {
+        revisions(undoneBy: new).map {
+            "this undoes \($0.revision.signature) (\($0.settings.joined(separator: ", ").shortened(to: 200).printable))"
+        }
+    }
+}
