@@ -77,4 +77,6 @@ def tiny_profile(layout, is_old=False):
     common = COMMON
     if is_old:
         common, roles = COMMON | {"sglang": ">=0.5.15"}, {name: old_role(role) for name, role in roles.items()}
+        added = {"published": "absent", "ours": "present", "why": "as in the published profiles"}
+        common["deviations"] = {f"{role} argument --enable-metrics": added for role in roles}
     return common | {"cards": layout.nodes, "roles": roles} | ({} if "mixed" in roles else {"store": {"port": 24670}})
