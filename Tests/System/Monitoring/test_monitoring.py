@@ -225,10 +225,8 @@ class Prometheus(ClusterTest):
         self.assertEqual(self.fired | {"GlmReduced", "GlmUnverified"}, set(re.findall(r"- alert: (\w+)", (SHIPPED / "alerts.yml").read_text())))
 
     def test_nonsense_from_the_first_start_raises_an_alert(self):
-        self.fired = set()
-        self.cluster.settings["overrides"]["roles"] = {"decode": {"environment": {"GLM_REHEARSAL_FAULT": "nonsense"}}}
-        for node in self.nodes:
-            node.start()
+        self.cluster.settings["overrides"] = {"roles": {"decode": {"environment": {"GLM_REHEARSAL_FAULT": "nonsense"}}}}
+        self.cluster.start()
         wait_for("the verdict", lambda: "known answer" in (self.status().get("unverified") or ""))
         self.start_prometheus()
         wait_for("the alert", lambda: self.query('ALERTS{alertname="GlmUnverified"}'))
