@@ -90,10 +90,13 @@ public struct LaunchSpec: Codable, Hashable, Sendable {
     }
 
     /// All variables that the shard must not inherit. If `unset` removes a proxy, ALL_PROXY is removed too, because the
-    /// publication forgot it.
+    /// publication forgot it. A router speaks only to engines, so it inherits no proxy. That is not a part of `unset`,
+    /// because the ``LaunchHash`` of a running router must stay.
     public var removed: [String] {
-        let hasProxy = unset.contains { $0.lowercased().hasSuffix("_proxy") }
-        return unset + (hasProxy ? ["ALL_PROXY", "all_proxy"] : []).filter { !unset.contains($0) }
+        let proxies = ["http_proxy", "https_proxy", "HTTP_PROXY", "HTTPS_PROXY"]
+        let names = role == .router ? unset + proxies : unset
+        let hasProxy = names.contains { $0.lowercased().hasSuffix("_proxy") }
+        return names + (hasProxy ? ["ALL_PROXY", "all_proxy"] : []).filter { !names.contains($0) }
     }
 
     /// Makes the rehearsal engine imitate the SGLang for which the profile is written. Changes nothing if the profile

@@ -76,6 +76,14 @@ import Testing
         #expect(spec(["ASCEND_LAUNCH_BLOCKING"]).removed == ["ASCEND_LAUNCH_BLOCKING"])
     }
 
+    @Test func `a router inherits no proxy, although its command unsets none`() {
+        let spec = LaunchSpec(
+            node: NodeID("a"), group: GroupName("router"), role: .router, rank: .master,
+            environment: [], unset: [], source: [], argv: [], host: .none)
+        let names = ["http_proxy", "https_proxy", "all_proxy"]
+        #expect(Set(spec.removed) == Set(names + names.map { $0.uppercased() }))
+    }
+
     @Test func `the first page has nine rows, those for low latency first`() {
         let categories = ProfileCatalog.published.prefix(9).map { $0.published?.category }
         #expect(
