@@ -96,7 +96,8 @@ public final class Agent {
             software: software, preflights: preflights, tuner: tuner, firewall: firewall,
             faults: FaultInjector(loop, on: own.node, shards: shards), notes: notes)
         inventory = InventoryPublisher(
-            driver, examiner, preflights, stateDirectory: configuration.stateDirectory)
+            driver, examiner, preflights, notes: notes, stateDirectory: configuration.stateDirectory
+        )
         doctor = ClusterDoctor(driver)
         driver.onAction = { [weak self] in self?.perform($0) }
         driver.onIdle = { [weak self] in self?.afterSteps() }

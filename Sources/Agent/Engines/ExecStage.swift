@@ -70,13 +70,14 @@ public enum ExecStage {
         }
         for name in launch.spec.removed { unsetenv(name) }
         set(launch.stamp)
-        guard !launch.source.isEmpty else { return apply(launch) }
-        for file in launch.source where access(file, R_OK) != 0 {
-            return UVError(errno: errno, operation: "source", subject: file).description
+        let scripts = launch.source.filter { access($0, R_OK) == 0 }
+        for file in launch.source where !scripts.contains(file) {
+            warn("\(file) cannot be read; the engine starts without it")
         }
+        guard !scripts.isEmpty else { return apply(launch) }
         let next =
             launch.launcher + arguments(.apply, shim: shim, directory: directory)
-        return become(["/bin/bash", "-c", sourcingScript(launch.source, then: next)])
+        return become(["/bin/bash", "-c", sourcingScript(scripts, then: next)])
     }
 
     /// The exit codes of the sourced files are ignored, as in the published script. Descriptor 3 is closed for them, as
@@ -102,12 +103,17 @@ public enum ExecStage {
             return become(concealed.argv)
         }
         if launch.argv.masked != launch.argv {
-            let text =
-                "glm-agent: warning: `ps` shows the secret arguments of this command. "
-                + "Mount /proc with hidepid=2 to hide them from other users\n"
-            _ = write(STDERR_FILENO, text, text.utf8.count)
+            warn(
+                "`ps` shows the secret arguments of this command. "
+                    + "Mount /proc with hidepid=2 to hide them from other users")
         }
         return become(launch.argv)
+    }
+
+    /// Writes a line into the log of the shard.
+    private static func warn(_ text: String) {
+        let line = "glm-agent: warning: \(text)\n"
+        _ = write(STDERR_FILENO, line, line.utf8.count)
     }
 
     private static func set(_ variables: [NamedValue]) {

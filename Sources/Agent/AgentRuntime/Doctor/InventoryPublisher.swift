@@ -24,6 +24,7 @@ final class InventoryPublisher {
     private let driver: NodeDriver
     private let examiner: NodeExaminer
     private let preflights: Preflights
+    private let notes: AgentNotes
     private let stateDirectory: String
     private var timer: LoopTimer?
     private var last: (subject: Subject, inventory: NodeInventory, nextAt: Instant)?
@@ -31,8 +32,9 @@ final class InventoryPublisher {
 
     init(
         _ driver: NodeDriver, _ examiner: NodeExaminer, _ preflights: Preflights,
-        stateDirectory: String
+        notes: AgentNotes, stateDirectory: String
     ) {
+        self.notes = notes
         (self.driver, self.examiner, self.preflights, self.stateDirectory) = (
             driver, examiner, preflights, stateDirectory
         )
@@ -78,12 +80,22 @@ final class InventoryPublisher {
             let subject = subject(of: plan)
             let pause = min((driver.loop.now - began) * (subject.isIdle ? 10 : 100), .seconds(3600))
             (last, isBusy) = ((subject, found.inventory, began + pause), false)
+            let missing = found.inventory.scriptsMissingInImage(of: subject.request.sources)
+            notes.set(.image, missing.map { .missingScript(path: $0) })
             driver.give(.inventoried(found.inventory.digest, document: Document(found)))
         }
     }
 }
 
 extension NodeInventory {
+    /// Empty unless an image was examined. `EngineSoftware` notes the scripts that a host lacks.
+    fileprivate func scriptsMissingInImage(of sources: [String]) -> [String] {
+        guard image?.value != nil else { return [] }
+        if environment.gap?.kind == .notInstalled { return sources }
+        guard let sourced = environment.value?.scripts else { return [] }
+        return sources.filter { Set(sourced).isDisjoint(with: VendorScripts.places(of: $0)) }
+    }
+
     /// The codes of the dies whose health is not OK. A brief inventory has no others.
     fileprivate var alarms: [[String]?] {
         (dies.value ?? []).map { $0.health == .ok ? nil : $0.errorCodes.value }

@@ -82,7 +82,7 @@ final class EngineSoftware {
         case .known(let made) where made.sources == spec.source:
             return made.variables
         case .unknown(let gap) where gap.kind == .notInstalled:
-            // There are no scripts. An engine that tried to source them would fail.
+            // There are no scripts to source.
             return [NamedValue](byName: environment)
         case .known, .unknown, nil: return nil
         }

@@ -12,7 +12,7 @@ import Glibc
 public struct EngineEnvironment: Hashable, Sendable {
     /// The requested scripts. The snapshot lists those that exist on the node.
     public let sources: [String]
-    /// Vendor scripts that are missing in both layouts.
+    /// The scripts that the node lacks. Engines start without them, as they do under bash.
     public let missing: [String]
     /// The whole environment, sorted by name.
     public let variables: [NamedValue]
@@ -34,9 +34,6 @@ public final class AscendEnvironment {
         "/usr/local/Ascend/cann/set_env.sh", "/usr/local/Ascend/nnal/atb/set_env.sh",
     ]
 
-    /// These scripts may be missing on a node. All other scripts of a profile must exist.
-    private static let ofVendor = Set(VendorScripts.cann + standardScripts)
-
     /// The variables that the clean shell takes from the agent.
     private static let handedOn: Set<String> = [
         "HOME", "LANG", "LC_ALL", "LC_CTYPE", "LOGNAME", "PATH", "SHELL", "TMPDIR", "TZ", "USER",
@@ -54,8 +51,8 @@ public final class AscendEnvironment {
     /// Builds the environment, or returns the previous result if no script has changed.
     /// - Parameters:
     ///   - sources: the scripts as paths of the node, in order.
-    ///   - completion: called once, after this call has returned. The gap is `notInstalled` if no vendor script exists,
-    ///     `notAsked` if `sources` is empty, and `refused` if another script is missing.
+    ///   - completion: called once, after this call has returned. The gap is `notInstalled` if no script exists,
+    ///     and `notAsked` if `sources` is empty.
     public func make(
         from sources: [String], completion: @escaping (Fact<EngineEnvironment>) -> Void
     ) {
@@ -69,9 +66,6 @@ public final class AscendEnvironment {
         let missing = asked.sources.filter { Self.place(of: $0, on: runner.root) == nil }
         let identity = asked.sources + scripts.map(identity)
         if let known, known.identity == identity { return answer(known.answer) }
-        if let own = missing.first(where: { !Self.ofVendor.contains($0) }) {
-            return answer(.unknown(Gap(.refused, own, "is not there")))
-        }
         guard !scripts.isEmpty else {
             let gap =
                 asked.sources.isEmpty
@@ -126,9 +120,9 @@ public final class AscendEnvironment {
         VendorScripts.places(of: source).first { root.exists($0) }
     }
 
-    /// The scripts to source on this system. A missing script of the vendor is left out.
+    /// The scripts to source on this system. A missing script keeps its path.
     public static func places(of sources: [String]) -> [String] {
-        sources.compactMap { place(of: $0, on: HostRoot()) ?? (ofVendor.contains($0) ? nil : $0) }
+        sources.map { place(of: $0, on: HostRoot()) ?? $0 }
     }
 
     /// A text that changes whenever the file is replaced, written, or linked elsewhere.

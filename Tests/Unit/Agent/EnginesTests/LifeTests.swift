@@ -87,13 +87,15 @@ extension EnginesTests {
             #expect(bench.startedProcess == nil)
         }
 
-        @Test func `the error for a missing file to source names it`() throws {
+        @Test func `an engine starts without a missing file to source, and its log says so`() throws
+        {
             let bench = try Workbench()
             let spec = bench.spec(["/bin/true"], source: ["/no/such/set_env.sh"])
             bench.host.launch(bench.shard, spec, .command([]))
             #expect(bench.runToEnd())
-            let reason = "source /no/such/set_env.sh: no such file or directory (ENOENT)"
-            #expect(bench.end == .exited(.notStarted(reason), logTail: []))
+            let line =
+                "glm-agent: warning: /no/such/set_env.sh cannot be read; the engine starts without it"
+            #expect(bench.end == .exited(.code(0), logTail: [line]))
         }
 
         @Test func `a stop does not wait for a shim that is slow to start`() throws {

@@ -130,7 +130,7 @@ struct AscendEnvironmentTests {
         #expect(try make(environment(PretendNode()), from: []).gap?.kind == .notAsked)
     }
 
-    @Test func `a missing vendor script is reported, a missing script of the operator fails`()
+    @Test func `a missing script is reported, and the others are sourced`()
         throws
     {
         let node = try PretendNode()
@@ -138,7 +138,7 @@ struct AscendEnvironmentTests {
         let made = try make(environment(node))
         #expect(made.value?.missing == ["/usr/local/Ascend/nnal/atb/set_env.sh"])
         let own = try make(environment(node), from: Self.published + ["/opt/own.sh"])
-        #expect(own.gap?.kind == .refused && own.gap?.subject == "/opt/own.sh")
+        #expect(own.value?.missing.last == "/opt/own.sh" && value("ASCEND_HOME_PATH", own) != nil)
     }
 
     @Test func `a script that hangs is stopped, and is tried again on the next request`() throws {
