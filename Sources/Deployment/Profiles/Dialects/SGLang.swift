@@ -14,6 +14,8 @@ public struct SGLang: Sendable {
         let router: String?
         /// The name of a new benchmark module.
         let benchmark: String?
+        /// The flags that only this version parses and then refuses on NPUs.
+        let refusedOnNPU: [String]
     }
 
     /// The oldest comes first.
@@ -47,12 +49,13 @@ public struct SGLang: Sendable {
         let routerNames = routers.map(\.name)
         let versions = fields?.required("versions")?.entries(of: "versions") ?? []
         let releases = versions.map { name, reader in
-            let fields = reader.fields(["changes", "router", "benchmark"])
+            let fields = reader.fields(["changes", "router", "benchmark", "refused_on_npu"])
             return Release(
                 version: Version(known: name),
                 rules: DialectRule.list(fields?["changes"], of: "SGLang \(name)"),
                 router: fields?["router"]?.choice(of: routerNames),
-                benchmark: fields?["benchmark"]?.string())
+                benchmark: fields?["benchmark"]?.string(),
+                refusedOnNPU: fields?["refused_on_npu"]?.words ?? [])
         }
         self.releases = try log.result(releases.sorted { $0.version < $1.version })
     }
@@ -64,6 +67,8 @@ extension SGLang {
     /// An HTTP endpoint of an engine or a router.
     public enum Endpoint: String, CaseIterable, Sendable {
         case readiness, liveness, ping, bootstrap, queues, generate, metrics
+        case modelInfo = "model_info"
+        case serverInfo = "server_info"
         case routerReadiness = "router_readiness"
         case routerLiveness = "router_liveness"
         case routerWorkers = "router_workers"

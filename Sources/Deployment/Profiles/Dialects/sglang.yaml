@@ -9,6 +9,8 @@ endpoints:
   queues: /v1/loads
   generate: /generate
   metrics: /metrics
+  model_info: /model_info /get_model_info
+  server_info: /server_info /get_server_info
   router_readiness: /readyz /readiness
   router_liveness: /healthz /liveness
   router_workers: /workers
@@ -66,6 +68,8 @@ versions:
         why: "0.5.19 knows only the new name, because it is for other backends too"
       - {refused: --torchao-config}
   0.5.20:
+    # Source: validate_prefill_cp_platform in arg_groups/parallel_hook.py. 0.5.21 allows it again.
+    refused_on_npu: --enable-prefill-cp
     changes:
       - {removed: --prefill-round-robin-balance, why: a deprecated argument without effect since before 0.5.12; 0.5.20 removed it}
       - {renamed: --enable-nsa-prefill-context-parallel, with: --nsa-prefill-cp-mode, to: --enable-prefill-cp}

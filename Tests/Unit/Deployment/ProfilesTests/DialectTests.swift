@@ -70,6 +70,15 @@ import Testing
         #expect(try words(old, "0.5.22") == "--attn-dp-size 1")
     }
 
+    @Test(arguments: ["0.5.19", "0.5.20", "0.5.21"])
+    func `only SGLang 0.5.20 gets a warning about context parallelism`(text: String) throws {
+        let version = try #require(Version(text))
+        let warning =
+            try profile("{--enable-nsa-prefill-context-parallel: true}").dialectWarning(
+                for: version) ?? ""
+        #expect(warning.contains("refuses --enable-prefill-cp on NPUs") == (text == "0.5.20"))
+    }
+
     @Test func `a variable without effect is left out, and another value of it stays`() throws {
         let on = try profile("{}", environment: "{SGLANG_ENABLE_SPEC_V2: 1, OTHER: 1}")
         #expect(try translated(on, "0.5.23").environment == [NamedValue("OTHER", "1")])
