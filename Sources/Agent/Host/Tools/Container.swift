@@ -45,6 +45,16 @@ public struct Container: Hashable, Sendable {
         if image.dockerOptions == nil { shareExisting(Self.driverPaths) }
     }
 
+    /// A container in which root asks a question on another node. It gets neither the published privileges nor the
+    /// devices of this machine. The last --user counts.
+    public static func onAnotherNode(_ image: ContainerImage) -> Container {
+        var container = Container(
+            ContainerImage(
+                name: image.name, dockerOptions: image.dockerOptions ?? [], mounts: image.mounts))
+        container.options = ["--user=0:0"]
+        return container
+    }
+
     // MARK: - Mounts
 
     /// Mounts a path of this machine at the same path.

@@ -34,7 +34,7 @@ public final class SGLangFinder {
         python: String, source: [String], within limit: Duration,
         completion: @escaping (Result<(sglang: String, memfabric: String?), PlainError>) -> Void
     ) {
-        ask(python, Self.question, source, limit, completion) { result in
+        ask(python, Self.versionQuestion, source, limit, completion) { result in
             guard result.exit == .exited(code: 0) else { return nil }
             let lines = result.text.split(separator: "\n")
             let memfabric = lines.first { $0.hasPrefix("\(Self.memfabric) ") }?.split(
@@ -54,10 +54,7 @@ public final class SGLangFinder {
         among routers: [(name: String, isModule: Bool)], python: String, source: [String],
         within limit: Duration, completion: @escaping (Result<String?, PlainError>) -> Void
     ) {
-        let searches = routers.map {
-            ($0.isModule ? "module" : "program") + "(\($0.name.debugDescription))"
-        }
-        let question = Self.routerQuestion(searches.joined(separator: " or "))
+        let question = Self.routerQuestion(among: routers)
         ask(python, question, source, limit, completion) { result in
             if result.exit == .exited(code: Self.missingCode) { return .some(nil) }
             guard result.exit == .exited(code: 0) else { return nil }
@@ -100,7 +97,8 @@ public final class SGLangFinder {
     /// The name of MemFabric's wheel.
     public static let memfabric = "memfabric-hybrid"
 
-    private static let question = """
+    /// The Python program that prints the versions.
+    public static let versionQuestion = """
         import importlib.metadata as m
         print(m.version("sglang"))
         for wheel in m.distributions(name="\(memfabric)"): print("\(memfabric)", wheel.version)
@@ -111,16 +109,19 @@ public final class SGLangFinder {
 
     /// Python also accepts a plain directory as a package, but that has no origin. pip installs an executable beside
     /// the interpreter, which may not be on the `PATH`.
-    private static func routerQuestion(_ search: String) -> String {
-        """
-        import importlib.util, os, shutil, sys
-        def module(name):
-            package = importlib.util.find_spec(name.split(".")[0])
-            return package and package.origin and name
-        def program(name):
-            return shutil.which(name) or shutil.which(name, path=os.path.dirname(sys.executable))
-        print(\(search) or sys.exit(\(missingCode)))
-        """
+    public static func routerQuestion(among routers: [(name: String, isModule: Bool)]) -> String {
+        let search = routers.map {
+            ($0.isModule ? "module" : "program") + "(\($0.name.debugDescription))"
+        }.joined(separator: " or ")
+        return """
+            import importlib.util, os, shutil, sys
+            def module(name):
+                package = importlib.util.find_spec(name.split(".")[0])
+                return package and package.origin and name
+            def program(name):
+                return shutil.which(name) or shutil.which(name, path=os.path.dirname(sys.executable))
+            print(\(search) or sys.exit(\(missingCode)))
+            """
     }
 }
 

@@ -3,6 +3,7 @@
 import AgentRuntime
 import Base
 import EventLoop
+import Profiles
 import Testing
 
 @testable import AgentCLI
@@ -15,7 +16,7 @@ import Testing
 
     private func write(nodes: Int = 4, _ options: String = "") -> (ExitCode, Printed) {
         let names = (1...nodes).map { "admin@n\($0)=198.51.100.\($0)" }.joined(separator: " ")
-        return runLine("init \(names) --model /data/glm --output \(file)\(options)")
+        return runLine("init \(names) --ssh false --model /data/glm --output \(file)\(options)")
     }
 
     @Test(arguments: 1...7) func `the file for any number of nodes is right, and tunes the hosts`(
@@ -28,6 +29,51 @@ import Testing
         #expect(text.contains("host_tuning: apply") && text.contains("ssh: admin@n1"))
         #expect(text.contains("fallback:") == (nodes >= 4))
         #expect(try Files.text("\(directory.path)/api-key").count == 65)
+    }
+
+    @Test(arguments: [
+        ("glm_moe_dsa W4A8 W8A8", "/data/m", "GLM-5.1"),
+        ("glm_moe_dsa W8A8", "/data/glm-5.3", "GLM-5.1"),
+        ("glm_moe_dsa \"shared\" W4A8 W8A8", "/data/m", "GLM-5.2"),
+        ("glm_moe_dsa \"shared\" W8A8", "/data/m", "GLM-5.3"),
+        ("glm_moe_dsa \"shared\" W8A8", "/data/GLM5.2", "GLM-5.2"),
+        ("", "/data/GLM-5.3-w8a8", "GLM-5.3"),
+    ])
+    func `the configuration tells the model, then the path, then the quantization`(
+        words: String, path: String, model: String
+    ) {
+        let marks = words.split(separator: " ").compactMap { SiteFacts.Mark(rawValue: String($0)) }
+        let advice = ProfileAdvice(facts: SiteFacts(marks: Set(marks)), modelPath: path)
+        #expect(Set(advice.profiles(for: 4).map(\.model)) == [model])
+    }
+
+    @Test(arguments: ["0.5.10", "0.5.20", "1.0.1"])
+    func `the suggested profile starts with the installed SGLang`(text: String) throws {
+        let version = try #require(Version(text))
+        let advice = ProfileAdvice(facts: SiteFacts(versions: [version]), modelPath: "/glm-5.1")
+        let profile = try #require(advice.profiles(for: 4).first)
+        #expect(profile.obstacle(in: version) == nil)
+    }
+
+    @Test func `a profile for other weights gets warnings`() throws {
+        let advice = ProfileAdvice(facts: SiteFacts(marks: [.glm5, .w4a8]), modelPath: "/m")
+        #expect(advice.doubts(about: try publishedProfile("glm-5.3-w8a8-8p")).count == 2)
+    }
+
+    @Test func `a script gets no file without a key unless it asks for one`() {
+        let names = (1...4).map { "n\($0)=198.51.100.\($0)" }.joined(separator: " ")
+        let (code, printed) = runLine("init \(names) --ssh false --model /glm-5.3 --output \(file)")
+        #expect(code == .failure && !Files.exists(file))
+        for text in ["was not examined", "such as glm-5.3-w8a8-16p", "--keyless"] {
+            #expect(printed.complaints.contains(text))
+        }
+    }
+
+    @Test(arguments: [" --keyless", " --profile glm-5.3-w8a8-1p1d-32p"])
+    func `the output and the file say that no key is demanded`(option: String) throws {
+        #expect(write(option).1.out.contains("demands no key"))
+        let text = try Files.text(file)
+        #expect(text.contains("demands no key") && !text.contains("api_key_file"))
     }
 
     @Test func `an existing file stays`() throws {

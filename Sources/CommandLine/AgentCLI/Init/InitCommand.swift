@@ -1,0 +1,197 @@
+// `glm-agent init`: writes the file of a new cluster, and the key for its clients.
+
+import AgentRuntime
+import Base
+import EventLoop
+import Planning
+import Profiles
+import YAML
+
+private func writeNewFile(_ invocation: Invocation) throws -> ExitCode {
+    let (console, path) = (invocation.console, invocation.arguments[.newFile] ?? "agent.yaml")
+    guard !Files.exists(path) else {
+        throw invocation.misuse(
+            "\(path) exists already; edit it, or name another file with --output")
+    }
+    let entries = try invocation.arguments.positionals.map { try invocation.nodeEntry($0[...]) }
+    let asked = try RemoteNode.connect(
+        entries.filter { $0.address == nil }, with: invocation.access.ssh, mayBeLocal: false)
+    let addresses = entries.map { entry in
+        entry.address ?? asked.first { $0.name == entry.name }?.address ?? ""
+    }
+    let nodes = zip(entries, addresses).map { entry, address in
+        let login = entry.login.flatMap { $0 == entry.name ? nil : ", ssh: \($0)" } ?? ""
+        return
+            "  - {name: \(entry.name), address: \(address.contains(":") ? address.json.compact : address)\(login)}"
+    }
+    let file = try invocation.newFile(path, of: entries, nodes: nodes, addresses: addresses)
+    let text = ConfigurationText(file.text, origin: path)
+    let configuration = try AgentConfiguration(text: text.lines.text, file: path, profile: [])
+    try Files.replace(path, with: Array(text.lines.text.utf8), permissions: 0o644)
+    console.out("wrote \(path): \(configuration.profile.name) on \(counted(nodes.count, "node"))")
+    if let key = try text.path("api_key_file", beside: path), !Files.exists(key) {
+        try Files.replace(key, with: NodeFile.randomKey().bytes, permissions: 0o600)
+        console.out("wrote \(key): the key for clients. Keep it out of git")
+    }
+    if !file.demandsKey { console.out(NewFile.keylessWarning) }
+    console.out("next: glm-agent apply \(shellQuoted(path))")
+    return .success
+}
+
+extension Invocation {
+    /// Asks the operator and the nodes. `nodes` are the lines of the file for the entries.
+    fileprivate func newFile(
+        _ path: String, of entries: [NodeEntry], nodes: [String], addresses: [String]
+    ) throws -> NewFile {
+        let model = try answer(
+            .model, "an absolute path", "Which directory has the weights on the nodes?", or: ""
+        ) { $0.hasPrefix("/") ? $0 : nil }
+        // The reader of the setting `engine` needs a whole file, so the draft has any profile that fits.
+        guard let first = ProfileCatalog.published.first(where: { $0.nodesNeeded <= nodes.count })
+        else {
+            throw misuse("no published profile fits")
+        }
+        var file = NewFile(nodes: nodes, model: model, engine: arguments[.engine], profile: first)
+        let engine = try AgentConfiguration(text: file.text, file: path, profile: []).engine
+        let facts = try SiteFacts(of: entries, ssh: access.ssh, model: model, engine: engine)
+        let advice = ProfileAdvice(facts: facts, modelPath: model)
+        console.warn(facts.gaps)
+        console.show(advice.summary.text)
+        file.profile = try chooseProfile(advice, nodes: nodes.count)
+        file.fallback = advice.fallback(of: file.profile)
+        console.warn(advice.doubts(about: file.profile))
+        file.demandsKey = try choosesKey(advice, for: file.profile)
+        file.endpoint = try answer(
+            .endpoint, "a free IPv4 address, or balancer",
+            "Which free address of the nodes' network shall clients use?", or: "balancer"
+        ) {
+            let text = NumericAddress($0) == nil ? $0 : "\($0):6688"
+            return ServiceEndpoint(scalar: text).flatMap {
+                addresses.contains($0.address?.host ?? "") ? nil : text
+            }
+        }
+        let question =
+            "Whoever reaches an engine can run code on its node. Close the engines' ports to other hosts?"
+        file.firewall = try answer(.firewall, "yes or no", question, or: "no") {
+            ["yes": "apply", "y": "apply", "no": "check", "n": "check"][$0.lowercased()]
+        }
+        return file
+    }
+
+    private func chooseProfile(_ advice: ProfileAdvice, nodes: Int) throws -> Profile {
+        let fitting = advice.profiles(for: nodes)
+        if !arguments.has(.publishedProfile) {
+            guard !fitting.isEmpty else {
+                throw CommandFailure(
+                    "no published profile for these weights fits on \(counted(nodes, "node"))",
+                    whatToDo: "Name more nodes, or give --profile a name of `glm-agent profiles`.",
+                    exitCode: .usage)
+            }
+            var table = Table("#", "PROFILE", "NODES#", "MODE", "DATASET")
+            for (index, one) in fitting.enumerated() {
+                table.add(
+                    index + 1, one.name, one.nodesNeeded, one.topology, one.published?.dataset)
+            }
+            console.out("These profiles fit on \(counted(nodes, "node")):")
+            console.show(console.screen.lines(table).text)
+        }
+        return try answer(
+            .publishedProfile, "a name of `glm-agent profiles`, or a number of the list",
+            "Which profile?", or: fitting.first?.name ?? ""
+        ) { text in
+            Int(text).flatMap { fitting.indices.contains($0 - 1) ? fitting[$0 - 1] : nil }
+                ?? (try? publishedProfile(text))
+        }
+    }
+
+    /// Only the operator gives up the key: by --keyless, by an answer, or by a --profile whose own router has none.
+    private func choosesKey(_ advice: ProfileAdvice, for profile: Profile) throws -> Bool {
+        if arguments.has(.keyless) { return false }
+        guard let obstacle = advice.obstacleToKey(with: profile) else { return true }
+        let keyless = "Or use --keyless, in a closed network or behind a proxy that demands a key."
+        console.warn([([obstacle.reason] + obstacle.ways + [keyless]).joined(separator: "\n  ")])
+        if arguments.has(.publishedProfile), profile.routerWithoutKey != nil { return false }
+        guard try ask("Type yes to serve without a key:") == "yes" else {
+            throw CommandFailure(
+                "nothing was written", whatToDo: "Take one of these ways, and run `init` again.")
+        }
+        return false
+    }
+
+    /// The value of the option, or else the answer at the terminal. A person is asked again after a mistake.
+    private func answer<Value>(
+        _ option: OptionSpec, _ form: String, _ question: String, or standard: String,
+        _ parse: (String) -> Value?
+    ) throws -> Value {
+        if let given = try value(option, form, parse) { return given }
+        while let typed = try ask(question + (standard.isEmpty ? "" : " [\(standard)]")) {
+            if let parsed = parse(typed.or(standard)) { return parsed }
+            console.out("The answer is \(form).")
+        }
+        guard let parsed = parse(standard) else {
+            throw misuse("--\(option.name) is missing: \(form)")
+        }
+        return parsed
+    }
+}
+
+/// The settings of a new cluster.
+private struct NewFile {
+    let nodes: [String]
+    let model: String
+    let engine: String?
+    var profile: Profile
+    var fallback: Profile?
+    var demandsKey = false
+    var endpoint = "balancer"
+    var firewall = "check"
+
+    static let keylessWarning = "The service demands no key. Whoever reaches it can use it."
+
+    var text: String {
+        let lines: [String?] =
+            [
+                "# `glm-agent apply` makes the cluster what this file says. `glm-agent help agent.yaml` explains all settings.",
+                "cluster: glm", "cluster_id: c-\(NodeFile.randomKey().text.prefix(12))", "nodes:",
+            ]
+            + nodes + [
+                "secret_file: secret", "profile: \(profile.name)",
+                fallback.map { "fallback: [\($0.name)]" }, "model_path: \(model)",
+                engine.map { "engine: \($0)" }, "endpoint: \(endpoint)",
+                demandsKey ? "api_key_file: api-key" : "# \(Self.keylessWarning)",
+                "host_tuning: apply", "firewall: \(firewall)",
+            ]
+        return lines.compactMap { $0 }.text
+    }
+}
+
+extension OptionSpec {
+    fileprivate static let newFile = OptionSpec(
+        "output", value: "FILE", completion: .file, "the new file (default: agent.yaml)")
+    fileprivate static let publishedProfile = OptionSpec(
+        "profile", value: "NAME", completion: .profile, "the published profile to run")
+    fileprivate static let engine = OptionSpec(
+        "engine", value: "VALUE", "the setting `engine`, such as '{image: IMAGE}'")
+    fileprivate static let endpoint = OptionSpec(
+        "endpoint", value: "ADDRESS", "a free address for the clients (default: balancer)")
+    fileprivate static let keyless = OptionSpec("keyless", "demand no key from the clients")
+    fileprivate static let firewall = OptionSpec(
+        "firewall", value: "yes|no", "close the ports of the engines to other hosts (default: no)")
+}
+
+extension CommandSpec {
+    static let initialize = CommandSpec(
+        name: "init", run: writeNewFile, summary: "write the file of a new cluster",
+        discussion: """
+            This command looks at the weights, SGLang and its router on the nodes. It lists the profiles that fit, and
+            asks for what the options do not say. It writes agent.yaml and the key for the clients, and changes no node.
+            With the endpoint `balancer`, the routers listen on the addresses of their nodes.
+
+            List the prefill nodes first. A node without ADDRESS gets the address at which ssh reaches it.
+            """,
+        options: [
+            .model, .publishedProfile, .endpoint, .firewall, .engine, .keyless, .newFile, .ssh,
+        ],
+        positionals: [PositionalSpec("NODE", repeats: true, "[USER@]HOST[=ADDRESS]")],
+        examples: ["glm-agent init node-1 node-2 node-3 node-4": "answer four questions"])
+}
