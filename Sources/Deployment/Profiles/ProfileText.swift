@@ -13,21 +13,24 @@ extension Profile {
     ///   - load: returns the text of a base that `extends` names. The default is the built-in bases.
     ///   - suspicions: receives the warnings. If it is set, names that look misspelt are reported too. Set it for text
     ///     that a person wrote.
+    ///   - openValues: how a text such as `<your key>` is reported. Files that agents already run with must stay valid.
     /// - Returns: the profile with everything that it inherits.
     /// - Throws: all errors, with file, line, field and the expected value.
     public static func parse(
         _ text: String, file: String,
         loading load: @escaping (String) -> String? = { ProfileCatalog.text(named: $0) },
-        suspicions: DiagnosticLog? = nil
+        suspicions: DiagnosticLog? = nil, openValues: Severity = .warning
     ) throws(ConfigurationError) -> Profile {
-        try parse(YAMLNode(parsing: text, file: file), loading: load, suspicions: suspicions)
+        try parse(
+            YAMLNode(parsing: text, file: file), loading: load, suspicions: suspicions,
+            openValues: openValues)
     }
 
     /// Reads a profile that is a part of another document.
     public static func parse(
         _ tree: YAMLNode,
         loading load: @escaping (String) -> String? = { ProfileCatalog.text(named: $0) },
-        suspicions: DiagnosticLog? = nil
+        suspicions: DiagnosticLog? = nil, openValues: Severity = .warning
     ) throws(ConfigurationError) -> Profile {
         let log = DiagnosticLog()
         defer { suspicions?.addWarnings(of: log) }
@@ -36,7 +39,12 @@ extension Profile {
             return try log.result(nil)
         }
         if suspicions != nil { YAMLReader(document, log: log).checkSpelling() }
-        return try log.result(read(document, resolution))
+        let profile = read(document, resolution)
+        if let profile, suspicions != nil {
+            ProfileValidation(profile: profile, document: document, origins: resolution)
+                .checkOpenValues(as: openValues)
+        }
+        return try log.result(profile)
     }
 
     /// Reads and checks a document whose bases are already merged.

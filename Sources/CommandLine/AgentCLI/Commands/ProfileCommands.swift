@@ -80,7 +80,7 @@ func validateProfile(_ invocation: Invocation) throws -> ExitCode {
     var errors: [Diagnostic] = []
     var profile: Profile?
     do throws(ConfigurationError) {
-        profile = try Profile.parse(text, file: path, suspicions: log)
+        profile = try Profile.parse(text, file: path, suspicions: log, openValues: .error)
     } catch {
         errors = error.diagnostics
     }
@@ -123,7 +123,7 @@ extension Invocation {
         }
         let log = DiagnosticLog()
         defer { console.warn(log.warnings) }
-        return try Profile.parse(profileText(path), file: path, suspicions: log)
+        return try Profile.parse(profileText(path), file: path, suspicions: log, openValues: .error)
     }
 }
 

@@ -35,7 +35,8 @@ struct ImportedRole {
         let arguments = self.arguments()
         let environment = self.environment()
         let settings = Self.settings(environment, arguments)
-        for setting in settings where setting.value.isOpen || setting.value.names(oneOf: hosts) {
+        for setting in settings
+        where setting.value.openValue != nil || setting.value.names(oneOf: hosts) {
             report(example.place, "\(setting.name) needs your own value: \(setting.value)")
         }
         for setting in settings
@@ -243,9 +244,6 @@ extension String {
 
     /// Whether the text names one network interface. `lo` and exclusions mean the same on every node.
     fileprivate var isInterface: Bool { self != "lo" && !hasPrefix("^") && !hasPrefix("=lo") }
-
-    /// Whether the text has a placeholder of the page that only a person can replace.
-    fileprivate var isOpen: Bool { contains(/<[^<>]+>/) }
 
     func names(oneOf hosts: [String]) -> Bool {
         hosts.contains { replacing(whole: $0, with: "") != self }

@@ -262,6 +262,23 @@ private func loop(over array: String, _ commands: String) -> String {
         #expect(asking.count == 1, "\(imported.remarks)")
     }
 
+    @Test(arguments: [
+        ("export A=$PWD/lib", true), ("export A=<key>", true), ("export A=/a:$PATH", true),
+        ("export A='<think></think>'", false), ("export A='<|user|>'", false),
+    ])
+    func `validate refuses a placeholder that the import has left, and no token of a model`(
+        line: String, isRefused: Bool
+    ) throws {
+        let directory = try TemporaryDirectory()
+        let path = try directory.write("p.yaml", runImport(["\(line)\n\(launch)"]).out)
+        let (console, printed) = testConsole()
+        let code = withExtendedLifetime(directory) {
+            runCommandLine(["profiles", "validate", path], on: console)
+        }
+        #expect((code != .success) == isRefused)
+        #expect((printed.out + printed.complaints).contains("your own value") == isRefused)
+    }
+
     @Test func `a directory of the node is not taken for one of the sandbox`() throws {
         let imported = try Imported("source /work/env.sh\nexport A=/work/lib\n\(launch)")
         #expect(imported.profile.source == ["/work/env.sh"] && imported.remarks.isEmpty)
