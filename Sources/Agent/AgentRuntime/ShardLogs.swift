@@ -24,7 +24,10 @@ final class ShardLogs {
         onChange: { [driver, weak self] shard, account in
             self?.onPhases(account.phases, shard)
             // The report of a shard that has ended has no progress, so the findings carry the phase.
-            let phase = account.progress.map { [LogFinding(.phase, phase: $0.phase)] } ?? []
+            let phase =
+                account.progress.map {
+                    [LogFinding(phase: $0.phase, survivedUntil: account.survivedUntil)]
+                } ?? []
             driver.give(.logFound(shard, account.findings + account.hostFacts + phase))
             if let progress = account.progress { driver.give(.shard(shard, .progressed(progress))) }
         }, onTrouble: { [weak self] in self?.note(of: $0, error: $1) })

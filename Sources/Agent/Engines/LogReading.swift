@@ -18,6 +18,8 @@ public struct LogAccount: Hashable, Sendable {
     public var findings: [LogFinding] = []
     /// What the host knew when the shard failed.
     public var hostFacts: [LogFinding] = []
+    /// The engine has survived all errors before this time, in microseconds.
+    public var survivedUntil: Int64?
 }
 
 /// How far a log was read, and what was found.
@@ -34,6 +36,10 @@ struct LogReading: Sendable {
     private var failure: String?
     /// When the last read began. All lines from before that time were read already.
     private var checkedAt: Int64 = 0
+    /// It is set at the first work and when the shard fails. Otherwise each batch would cause a report to the leader.
+    private var survivedUntil: Int64?
+    /// While the engine runs, the errors that it has survived are reported too, because they become notes.
+    var hasEnded = false
 
     /// - Parameters:
     ///   - directory: the shard's directory. Its launch record gives the sizes of the engine's world.
@@ -61,9 +67,11 @@ struct LogReading: Sendable {
     }
 
     var account: LogAccount {
-        LogAccount(
+        let logged = hasEnded ? reader.findingsSinceWork : reader.findings
+        return LogAccount(
             progress: reader.progress, phases: reader.phases,
-            findings: reader.findings + plogAccount.findings, hostFacts: hostFacts)
+            findings: logged + plogAccount.findings, hostFacts: hostFacts,
+            survivedUntil: survivedUntil)
     }
 
     /// The number of consecutive failures after which an error is reported. A read may fail once during a rotation.
@@ -90,6 +98,7 @@ struct LogReading: Sendable {
             next.failures = min(failures + 1, Self.failuresUntilReport)
             next.failure = error.description
         }
+        next.survivedUntil = survivedUntil ?? next.reader.survivedUntil
         if next.account != account { next.plog?.noteProcesses() }
         return next
     }
@@ -103,11 +112,12 @@ struct LogReading: Sendable {
         return next
     }
 
-    /// The reading with what the host knows now.
+    /// The reading with what the host knows now, and with the time of the last work.
     func withHostFacts() -> LogReading {
         var next = self
         let hasRebooted = ShimClaim.read(from: directory)?.isOfEarlierBoot ?? false
         next.hostFacts = host.findings(at: Self.now, hasRebooted: hasRebooted)
+        next.survivedUntil = reader.survivedUntil
         return next
     }
 

@@ -72,6 +72,7 @@ public final class LogWatch {
         queue.compute(
             { [directory = log.directory, processID = log.processID, reading = log.reading] in
                 var next = (reading ?? LogReading(directory, processID: processID)).continued()
+                next.hasEnded = waiting > 0
                 if wantsPlog || waiting > 0 { next = next.withHostFacts() }
                 return wantsPlog ? next.withPlog(isRunning: true) : next
             },

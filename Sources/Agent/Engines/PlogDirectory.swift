@@ -86,7 +86,7 @@ struct PlogDirectory: Hashable, Sendable {
     ///   - now: this node's clock, in microseconds.
     ///   - zone: the offset of local time from UTC in seconds.
     /// - Returns: the findings sorted by time. If there are too many, findings that name a culprit are kept first, then
-    ///   the earliest ones.
+    ///   the first one of each kind, then the earliest ones.
     func read(until now: Int64, zone: Int) -> Account {
         var account = Account()
         var files: [(path: String, process: Int32)] = []
@@ -128,8 +128,12 @@ struct PlogDirectory: Hashable, Sendable {
         let accusing = all.filter { findings[$0].accused != nil }.prefix(Recogniser.limit / 2)
         let others = all.filter { !accusing.contains($0) }
         let causes = others.filter { ![.consequence, .hint].contains(findings[$0].role) }
-        let kept = (accusing + causes + others.filter { !causes.contains($0) }).prefix(
-            Recogniser.limit)
+        // All processes may have logged an error that the engine has survived. It must not displace a later one.
+        let firstOfKind = causes.filter { index in
+            !findings[..<index].contains { $0.kind == findings[index].kind }
+        }
+        let ranked: [[Int]] = [Array(accusing), firstOfKind, causes, others]
+        let kept = ranked.flatMap { $0 }.uniqued.prefix(Recogniser.limit)
         return kept.sorted().map { findings[$0] }
     }
 

@@ -25,7 +25,7 @@ public enum Diagnoser {
         _ findings: [RankFinding], nodes: [NodeID], addresses: AddressBook = [:],
         hasServed: Bool = false
     ) -> FailureDiagnosis? {
-        let sorted = findings.sorted { key($0) < key($1) }
+        let sorted = findings.withoutSurvived.sorted { key($0) < key($1) }
         let errors = sorted.filter { $0.role != .noise }
         var phases: [NodeRank: LoadingProgress.Phase] = hasServed ? [.master: .ready] : [:]
         for fact in sorted where fact.finding.kind == FailureKind.Fact.phase.rawValue {
@@ -102,10 +102,11 @@ public enum Diagnoser {
                 || FailureKind.named($0.finding.kind).detail > 1
                 || $0.finding.position == first.finding.position - 1
         }
+        let told = [first.finding.line, first.finding.context.origin]
         let lines = telling.filter {
             $0.rank == first.rank && [.hint, .wrapper].contains($0.role)
                 && $0.finding.kind != FailureKind.stackDump.id
-                && $0.finding.line != first.finding.line && isShortlyBefore($0, first)
+                && !told.contains($0.finding.line) && isShortlyBefore($0, first)
         }.map { $0.finding.line.shortened(to: 300) }
         return Array(lines.prefix(1) + lines.suffix(1)).uniqued
     }

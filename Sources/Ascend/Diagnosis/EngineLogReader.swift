@@ -22,6 +22,14 @@ public struct EngineLogReader: Hashable, Sendable {
     /// The findings in the order of the log. Their number is limited.
     public var findings: [LogFinding] { recogniser.findings }
 
+    /// The findings that can explain the end of the engine, because it has not worked after them.
+    public var findingsSinceWork: [LogFinding] {
+        findings.filter { !recogniser.survival.covers($0) }
+    }
+
+    /// The engine has survived all errors before this time, in microseconds. Nil if the log shows no work.
+    public var survivedUntil: Int64? { recogniser.survival.time }
+
     /// Reads the next bytes of the log.
     /// - Parameters:
     ///   - bytes: the bytes that were added since the last poll.

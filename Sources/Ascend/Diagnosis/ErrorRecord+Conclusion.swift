@@ -31,9 +31,12 @@ extension ErrorRecord {
             (kind.role == .wrapper ? Self.reason(in: message) : nil)
             ?? message.first { $0 == known }
             ?? message.first { form == .abort && $0.text.hasPrefix("what():") } ?? first
-        let context = LogContext(
+        var context = LogContext(
             phase: phase, message: message.filter { $0 != deciding }.map(\.text).uniqued,
             frames: last.frames, origin: Self.origin(in: chain.dropLast(), known: known))
+        if let error = nativeErrors.origin(of: kind), error != deciding.text {
+            context.begin(with: error)
+        }
         // CANN's report has the time of the fault itself, which may be long before the exception.
         let time = kind.isSurvivable ? head.time : (known ?? head).time
         return Conclusion(kind: kind, line: deciding.text, time: time, context: context)

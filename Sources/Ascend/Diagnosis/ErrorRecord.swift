@@ -11,6 +11,8 @@ struct ErrorRecord: Hashable, Sendable {
         let kind: FailureKind?
         let prefix: LogPrefix?
         var time: TimeSpan
+        /// Whether the line begins a report of CANN about an error that the engine has survived.
+        var isSurvived = false
 
         var text: String { String(source.readable.drop(while: \.isWhitespace)) }
     }
@@ -21,6 +23,21 @@ struct ErrorRecord: Hashable, Sendable {
         var stack = Stack()
 
         var frames: [String] { stack.texts }
+
+        /// CANN keeps an error that nobody has asked for, and prints it with the next exception. Its code is in the
+        /// first three lines of its report. Newer errors follow in the same report, without a time of their own.
+        fileprivate mutating func removeSurvivedReports() {
+            while let start = lines.dropFirst().firstIndex(where: \.isSurvived) {
+                let end =
+                    lines[(start + 1)...].firstIndex { $0.source.prefix != nil } ?? lines.count
+                let old = lines[start..<end].prefix(3).compactMap(\.kind).first {
+                    !$0.isGeneral && $0.role != .noise
+                }
+                var newer: [Line] = lines[(start + 1)..<end].filter { old == nil || $0.kind != old }
+                for index in newer.indices { newer[index].time = lines[0].time }
+                lines.replaceSubrange(start..<end, with: newer)
+            }
+        }
     }
 
     enum Form: Hashable, Sendable { case line, exception, abort, dump }
@@ -45,6 +62,8 @@ struct ErrorRecord: Hashable, Sendable {
     let position: Int
     /// When the last line was read at the latest.
     var seenUntil: Int64 = 0
+    /// What native libraries had logged when the record began.
+    var nativeErrors = NativeErrors()
     private(set) var parts = [Part()]
     private var state = State.message
     /// Whether the lines have the margin of an exception group.
@@ -59,6 +78,12 @@ struct ErrorRecord: Hashable, Sendable {
 
     /// Whether the record is a line that stands above a traceback.
     var announces: Bool { form == .line && head.kind?.announces == true }
+
+    var withoutSurvivedReports: ErrorRecord {
+        var record = self
+        for index in parts.indices { record.parts[index].removeSurvivedReports() }
+        return record
+    }
 
     /// Nil if no error begins with the line.
     init?(_ line: Line, announcedBy above: Line?, phase: LoadingProgress.Phase?, position: Int) {

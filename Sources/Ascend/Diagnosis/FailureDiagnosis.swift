@@ -102,7 +102,12 @@ public struct FailureDiagnosis: Codable, Hashable, Sendable {
     }
 
     /// The kind, with the meaning that the line and its context select.
-    public var known: FailureKind { selected ?? .named(kind, saying: line, in: context) }
+    public var known: FailureKind {
+        context.nativeError.map { inTable.explained(by: $0) } ?? inTable
+    }
+
+    /// What the table says. It quotes no text of the engine.
+    private var inTable: FailureKind { selected ?? .named(kind, saying: line, in: context) }
 
     /// The same conclusion without the lines of the logs. The frames stay, because they only name code.
     public var withoutEngineText: FailureDiagnosis {
@@ -118,7 +123,7 @@ public struct FailureDiagnosis: Codable, Hashable, Sendable {
                     milliseconds: $0.milliseconds)
             },
             context: LogContext(phase: context.phase, frames: context.frames, host: context.host))
-        shown.selected = known
+        shown.selected = inTable
         return shown
     }
 

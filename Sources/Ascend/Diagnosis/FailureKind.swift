@@ -56,7 +56,7 @@ public struct FailureKind: Hashable, Sendable {
     /// Whether a request or a setting causes it in an engine that serves.
     public internal(set) var isOfSoftware = false
     /// Whether a client that cancels its request causes the line too.
-    public internal(set) var followsCancel = false
+    var followsCancel = false
     /// The log texts that identify this kind.
     var patterns: [String] = []
     /// The texts in frames that identify this feature.
@@ -69,6 +69,8 @@ public struct FailureKind: Hashable, Sendable {
     var isWait = false
     /// Whether the line stands above a traceback that the engine survives.
     var announces = false
+    /// Whether the line says only that a call of a native library has failed.
+    var isOfLibrary = false
     /// The kinds of facts about the host that bear on this failure.
     var hostFacts: [String] = []
 
@@ -78,6 +80,13 @@ public struct FailureKind: Hashable, Sendable {
     /// How much a line of this kind tells about its reason. A status tells less than an unknown error, and that tells
     /// less than a known one.
     public var detail: Int { ["server-error", Self.errorLine.id].firstIndex(of: id) ?? 2 }
+
+    /// Whether a client that cancels may have caused this line. A cancelled request does not wait for its cache until
+    /// the time is over, and it makes no native library fail.
+    public func mayFollowCancel(saying line: String) -> Bool {
+        let hasWaitedForCache = line.contains("timed out") && line.contains("WaitingForInput")
+        return followsCancel && !hasWaitedForCache && NativeError(Array(line.utf8)) == nil
+    }
 
     /// Whether the numbers of many lines show this kind, and no text does.
     public var isTrend: Bool { !trends.isEmpty }

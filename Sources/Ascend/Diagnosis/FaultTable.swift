@@ -70,7 +70,7 @@ extension FailureKind {
     private static let fields = [
         "title", "role", "survives", "alive", "raised", "waits", "announces", "like", "meaning",
         "remedy", "guess", "outlook", "host", "codes", "finds", "samples", "source", "variants",
-        "frames", "trends", "software", "cancels",
+        "frames", "trends", "software", "cancels", "library",
     ]
 
     fileprivate init?(_ id: String, _ reader: YAMLReader, after earlier: [FailureKind]) {
@@ -104,6 +104,7 @@ extension FailureKind {
         (isWait, announces) = (flag("waits"), flag("announces"))
         isOfSoftware = flag("software")
         followsCancel = flag("cancels")
+        isOfLibrary = flag("library")
         isGuess = model?.isGuess ?? flag("guess")
         hostFacts =
             model?.hostFacts ?? fields["host"]?.list(of: "facts")?.compactMap {

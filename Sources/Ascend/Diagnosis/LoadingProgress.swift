@@ -97,9 +97,7 @@ public struct LoadingReader: Hashable, Sendable {
             progress = LoadingProgress(phase: step.phase, steps: step.steps, moves: moves)
         }
         guard phases.last?.phase != progress?.phase else { return }
-        let written = line.prefix?.time.map {
-            $0.microseconds - ($0.isUTC ? 0 : Int64(zone) * 1_000_000)
-        }
+        let written = line.prefix?.time?.utc(zone: zone)
         let time = WallTime(millisecondsSinceEpoch: min(written ?? .max, seen.latest) / 1000)
         phases.append(PhaseStart(step.phase, at: time))
     }

@@ -11,8 +11,8 @@ public struct LogContext: Codable, Hashable, Sendable {
     /// The innermost frame with its package. If it is outside of SGLang, the innermost frame of SGLang follows. Then come
     /// the callers that tell what the engine was doing.
     public internal(set) var frames: [String]
-    /// The earlier exception of the chain that led to the last one.
-    public let origin: String?
+    /// The earlier exception of the chain that led to the last one, or the first error of a native library.
+    public private(set) var origin: String?
     /// Other errors of the same rank at about the same time.
     public internal(set) var nearby: [String]
     /// What the agent found out about its host.
@@ -36,9 +36,21 @@ public struct LogContext: Codable, Hashable, Sendable {
         self.host = Self.limited(host)
     }
 
+    /// The origin, if a native library has logged it.
+    public var nativeOrigin: String? { nativeError == nil ? nil : origin }
+
+    var nativeError: NativeError? { origin.flatMap { NativeError(Array($0.utf8)) } }
+
+    /// Makes the error of a native library the origin. An earlier exception becomes a part of the message.
+    mutating func begin(with error: String) {
+        if let origin { message = Self.limited([origin] + message) }
+        origin = error.shortened(to: LogFinding.lineLimit)
+    }
+
     /// Adds what a repetition of an error says beyond its `first` line: lines with other words, and frames.
     mutating func add(_ repetition: LogFinding, to first: String) {
         if frames.isEmpty { frames = repetition.context.frames }
+        origin = origin ?? repetition.context.nativeOrigin.flatMap { $0 == first ? nil : $0 }
         for line in [repetition.line] + repetition.context.message
         where message.count < Self.lineLimit / 2 {
             let wording = line.wording

@@ -20,6 +20,7 @@ public struct LogExplanation: Sendable {
         let logs = logs.map { (name: $0.name, text: Self.withoutCollector($0.text)) }
         let nodes = logs.map { NodeID($0.name) }
         var found: [RankFinding] = []
+        var sinceWork: [RankFinding] = []
         var ends: [RankFinding] = []
         var facts: [RankFinding] = []
         func seen(_ finding: LogFinding, on rank: NodeRank) -> RankFinding {
@@ -33,26 +34,37 @@ public struct LogExplanation: Sendable {
             let (rank, reading) = (NodeRank(index), Self.read(log.text))
             consequences += reading.recogniser.consequences
             facts.append(seen(LogFinding(.phase, phase: reading.loading.progress?.phase), on: rank))
-            let own = reading.recogniser.findings.filter { !reading.hasSurvived($0) }.map {
+            let own = reading.recogniser.findings.filter { !reading.isHarmless($0) }.map {
                 seen($0, on: rank)
             }
             found += own
-            // A log without an error may just stop, while its process waits.
-            if own.contains(where: { $0.role != .hint }) {
-                ends.append(end(of: rank, at: reading.end))
-            }
+            let survival = reading.recogniser.survival
+            sinceWork += own.filter { !survival.covers($0.finding) }
+            sinceWork.append(seen(LogFinding(phase: nil, survivedUntil: survival.time), on: rank))
+            ends.append(end(of: rank, at: reading.end))
         }
-        let hint = found.filter { $0.role == .hint }.max { Self.weight($0) < Self.weight($1) }
+        sinceWork = sinceWork.withoutSurvived.filter { $0.role != .noise }
+        // Without a crash, an error that the engine has survived may still explain failed requests.
+        let suspects = sinceWork.contains(where: Self.showsCrash) ? sinceWork : found
+        // A log without an error may just stop, while its process waits.
+        ends.removeAll { end in !suspects.contains { $0.rank == end.rank && $0.role != .hint } }
+        let hint = suspects.filter { $0.role == .hint }.max { Self.weight($0) < Self.weight($1) }
         // Engines survive some errors. Those explain a failure only if they are close to the end of the log.
         first = [
-            found + ends, found, hint.map { [$0, end(of: $0.rank, at: $0.time.latest)] } ?? [],
+            suspects + ends, suspects,
+            hint.map { [$0, end(of: $0.rank, at: $0.time.latest)] } ?? [],
         ]
         .compactMap { Diagnoser.diagnose($0 + facts, nodes: nodes) }
         .first { $0.kind != FailureKind.exited.id }
-        let told = [first?.line] + (first?.context.nearby ?? [])
+        let told = [first?.line, first?.context.origin] + (first?.context.nearby ?? [])
         others = found.filter { $0.role != .consequence && !told.contains($0.finding.line) }
         if found.isEmpty { mentions = logs.flatMap { Self.mentions(in: $0.text) } }
         if first == nil { endings = logs.map { ($0.name, LogEnding($0.text)) } }
+    }
+
+    private static func showsCrash(_ seen: RankFinding) -> Bool {
+        seen.role == .unknown
+            || seen.role != .hint && !FailureKind.named(seen.finding.kind).isSeenAlive
     }
 
     /// Takes away what Docker or the journal has added to the lines, if the first lines show that.
@@ -98,9 +110,9 @@ public struct LogExplanation: Sendable {
         /// The numbers of the first and the last line that show the engine at work.
         var works: ClosedRange<Int>?
 
-        /// Whether the engine went on to work after an error that engines can survive. While it serves, only an unknown
-        /// line that does not repeat counts as survived.
-        func hasSurvived(_ finding: LogFinding) -> Bool {
+        /// Whether an error is not even worth a mention, because it is a mild one and the engine went on to work. While
+        /// it serves, only an unknown line that does not repeat is harmless.
+        func isHarmless(_ finding: LogFinding) -> Bool {
             guard let works, finding.position < works.upperBound else { return false }
             let kind = FailureKind.named(finding.kind)
             guard finding.position < works.lowerBound else {

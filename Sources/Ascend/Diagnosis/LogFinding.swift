@@ -49,6 +49,15 @@ public struct LogFinding: Codable, Hashable, Sendable {
             context: LogContext(phase: phase), count: count)
     }
 
+    /// The fact of how far an engine has come. Its time is `survivedUntil`, or 0 if the log shows no work.
+    public init(phase: LoadingProgress.Phase?, survivedUntil: Int64?) {
+        let time = survivedUntil ?? 0
+        self.init(
+            kind: FailureKind.Fact.phase.rawValue, line: "",
+            time: TimeSpan(earliest: time, latest: time),
+            context: LogContext(phase: phase))
+    }
+
     public var role: FailureKind.Role { FailureKind.named(kind).role }
 
     /// The kind, with the meaning that the line and its context select.

@@ -70,6 +70,12 @@ public struct LogLine: Hashable, Sendable {
         return isOfSGLang && cursor.seek("] ") ? Array(cursor.rest) : text
     }
 
+    /// The time in the prefix, or at the start of a line without a known prefix.
+    var stamp: LocalTime? {
+        var cursor = Cursor(text)
+        return prefix?.time ?? LocalTime(&cursor)
+    }
+
     /// Whether the line begins with a space, as continued lines do.
     var isIndented: Bool { text.first == UInt8(ascii: " ") || text.first == 0x09 }
 

@@ -82,6 +82,9 @@ public struct LocalTime: Hashable, Sendable {
     /// The resolution in microseconds. The true time is at most this much later.
     public let resolution: Int64
 
+    /// Microseconds since 1970. `zone` is the offset of local time from UTC, in seconds.
+    func utc(zone: Int) -> Int64 { microseconds - (isUTC ? 0 : Int64(zone) * 1_000_000) }
+
     /// Parses `2026-03-04 05:06:07`. Instead of the space there may be `-` or `T`. Up to six more digits may follow,
     /// which CANN writes in two groups.
     init?(_ cursor: inout Cursor) {

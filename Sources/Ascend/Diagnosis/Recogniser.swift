@@ -6,7 +6,8 @@ import Base
 /// Follows one log. Its memory use is limited.
 public struct Recogniser: Hashable, Sendable {
     /// The largest number of findings for one log. If there are more, a consequence is removed first, then a finding
-    /// that only repeats an earlier one, then a hint, then the oldest witness that blames no rank, then the oldest one.
+    /// that only repeats an earlier one, then one that the engine has survived, then a hint, then the oldest witness
+    /// that blames no rank, then the oldest one.
     public static let limit = 12
     private static let hintLimit = 4
     private static let writerLimit = 32
@@ -34,6 +35,8 @@ public struct Recogniser: Hashable, Sendable {
     /// Settings from the start of the log, such as `mem_fraction_static=0.9`. They select the out-of-memory remedy.
     private var numbers: [LogNumber: String] = [:]
     private var trends = TrendReader()
+    private var nativeErrors = NativeErrors()
+    private(set) var survival = Survival()
 
     private struct Head: Hashable, Sendable {
         let prefix: LogPrefix?
@@ -67,6 +70,9 @@ public struct Recogniser: Hashable, Sendable {
         let source = index.map { open[$0].hasMargin } == true ? whole.withoutMargin : whole
         guard source.text.contains(where: { $0 > 0x20 }) else { return }
         let line = parsed(source, within: seen, zone: zone)
+        let sign = line.kind?.role == .noise ? nil : WorkSign(source)
+        survival.read(source, sign: sign, at: position, now: seen.latest, zone: zone)
+        nativeErrors.read(line, sign: sign, phase: phase)
         followTrends(line, phase: phase)
         let answer = index.map { open[$0].take(line) } ?? .ends
         var previous: ErrorRecord?
@@ -84,6 +90,7 @@ public struct Recogniser: Hashable, Sendable {
                 position: position)
         else { return }
         record.seenUntil = seen.latest
+        record.nativeErrors = nativeErrors
         if answer == .skips { store(record) } else { open.append(record) }
     }
 
@@ -120,7 +127,8 @@ public struct Recogniser: Hashable, Sendable {
         let above = line.isIndented ? last : nil
         return ErrorRecord.Line(
             source: line, shape: LineShape(line), kind: kind,
-            prefix: above?.prefix ?? speaker(of: line), time: above?.time ?? time)
+            prefix: above?.prefix ?? speaker(of: line), time: above?.time ?? time,
+            isSurvived: survival.covers(report: line, zone: zone))
     }
 
     private static let settings = PatternSet<(LogNumber, String)>([
@@ -157,14 +165,14 @@ public struct Recogniser: Hashable, Sendable {
             let since = lastStamp.map { max($0.earliest, seen.earliest) } ?? seen.earliest
             return TimeSpan(earliest: min(since, seen.latest), latest: seen.latest)
         }
-        let shift = stamp.isUTC ? 0 : Int64(zone) * 1_000_000
-        let start = stamp.microseconds - shift
+        let start = stamp.utc(zone: zone)
         let slack: Int64 = 600_000_000
         guard start <= seen.latest.addingClamped(5_000_000),
             start >= seen.earliest.addingClamped(-slack)
         else { return seen }
         let span = TimeSpan(earliest: start, latest: start + stamp.resolution - 1)
-        lastStamp = span
+        // An old report says nothing about the time of the lines after it.
+        if !survival.covers(report: line, zone: zone) { lastStamp = span }
         return span
     }
 
@@ -172,7 +180,7 @@ public struct Recogniser: Hashable, Sendable {
 
     /// Keeps the finding of a record. `next` is the line that has ended the record.
     private mutating func store(_ record: ErrorRecord, before next: ErrorRecord.Line? = nil) {
-        guard let found = record.conclusion else { return }
+        guard let found = record.withoutSurvivedReports.conclusion else { return }
         let isOfShutdown = stoppedAt.map { record.position > $0 } == true
         if isOfShutdown, found.kind.role == .consequence || found.kind == .errorLine { return }
         let lines = [record.head] + record.lines
@@ -208,15 +216,17 @@ public struct Recogniser: Hashable, Sendable {
         var new = new
         if let index = stored.lastIndex(where: new.repeats) {
             let old = stored[index]
+            // The engine may die of an error that it has survived before.
+            let isNewTrouble = survival.covers(old) && !survival.covers(new)
             // HCCL reports one failure in about a dozen lines. The first line and the lines that blame a rank are enough.
             if new.time.earliest.subtractingClamped(old.time.earliest) < Self.repeatTime,
-                old.accused != nil || new.accused == nil
+                old.accused != nil || new.accused == nil, !isNewTrouble
             {
                 stored[index].context.add(new, to: old.line)
                 return stored[index].count += 1
             }
             new.count = old.count + 1
-            if new.role == .hint { stored.remove(at: index) }
+            if new.role == .hint || isNewTrouble { stored.remove(at: index) }
         }
         stored.append(new)
         let hints = stored.indices.filter { stored[$0].role == .hint }
@@ -237,10 +247,12 @@ public struct Recogniser: Hashable, Sendable {
     /// names the other end.
     private mutating func makeRoom() {
         let earlier = stored.dropLast()
-        let least =
+        let useless =
             earlier.firstIndex { $0.role == .consequence }
             ?? earlier.indices.last { isRepetition($0) }
-            ?? earlier.firstIndex { $0.role == .hint }
+            ?? earlier.firstIndex(where: survival.covers(_:))
+        let least =
+            useless ?? earlier.firstIndex { $0.role == .hint }
             ?? earlier.firstIndex { $0.role == .witness && $0.accused == nil }
         stored.remove(at: least ?? 0)
     }
@@ -250,7 +262,7 @@ public struct Recogniser: Hashable, Sendable {
         let one = stored[index]
         return one.accused == nil
             && stored[..<index].contains {
-                $0.kind == one.kind
+                $0.kind == one.kind && survival.covers($0) == survival.covers(one)
                     && one.time.earliest.subtractingClamped($0.time.earliest) < 60_000_000
             }
     }

@@ -1,7 +1,11 @@
 # The table of faults: what a line in a log means, and what to do about it.
 #
-# To add a fault, add an entry with one sample line. Nothing else is needed: a test reads every sample line and expects
-# its entry. If a line matches several entries, the first one counts, so a special case stands before the general one.
+# This table is frozen: it gets no new entry until a log from our own deployments on NPUs needs one. Correct an entry
+# that is wrong, and follow the texts of new SGLang versions. If another log is told wrongly, mend a general rule, such
+# as those of NativeError.swift and Survival.swift.
+#
+# A test reads every sample line and expects its entry.
+# If a line matches several entries, the first one counts, so a special case stands before the general one.
 # The first one counts too if a rank logs several causes at the same time.
 #
 #   title     a short name for people. It states only what is certain
@@ -20,6 +24,8 @@
 #   announces true if the line stands above a traceback that the engine survives
 #   software  true if a request or a setting causes it in an engine that serves. Such a crash counts against no node
 #   cancels   true if a client that cancels its request causes the line too. It is no warning while the tests pass
+#             A request that has waited in vain for its cache, and an error of a native library, still are warnings
+#   library   true if the line says only that a native library has failed. Its first error then replaces the meaning
 #   guess     true if the text has several meanings, or the meaning is inferred. Give each one, and what tells them apart
 #   outlook   whether another start can succeed. Set it only if the text has one meaning:
 #               mayHeal         the default
@@ -1559,6 +1565,7 @@ software:
 transfer-engine:
   title: the transfer engine could not be initialised
   role: cause
+  library: true
   guess: true
   meaning: >-
     mostly the rank did not reach the MemFabric store at ASCEND_MF_STORE_URL: the prefill group with the store does not
@@ -1626,6 +1633,7 @@ transfer-slots:
 session-barred:
   title: the prefill rank has barred a decode rank after a failed transfer
   role: witness
+  library: true
   survives: true
   alive: true
   meaning: >-
@@ -1694,6 +1702,7 @@ decode-late:
 cache-transfer:
   title: the transfer of the KV cache of a request failed
   role: witness
+  library: true
   cancels: true
   survives: true
   alive: true

@@ -26,8 +26,8 @@ extension StatusReport {
 
     /// SGLang logs a failed transfer also when a client cancels. The tests show whether transfers work.
     func mayComeFromClients(_ note: NodeNote) -> Bool {
-        guard case .loggedError(let shard, let kind, _, _, _) = note,
-            FailureKind.named(kind).followsCancel
+        guard case .loggedError(let shard, let kind, let line, _, _) = note,
+            FailureKind.named(kind).mayFollowCancel(saying: line)
         else { return false }
         let anyFails = leaderView.groups.contains {
             if case .failsTests = $0.reason { true } else { false }

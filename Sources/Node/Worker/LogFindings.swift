@@ -101,7 +101,8 @@ extension Worker {
             }
             return recent.max { weight($0) < weight($1) }.map {
                 .loggedError(
-                    shard, kind: $0.kind, line: $0.line.shortened(to: 400),
+                    shard, kind: $0.kind,
+                    line: ($0.context.nativeOrigin ?? $0.line).shortened(to: 400),
                     frame: $0.context.frames.first, count: $0.count)
             }
         }

@@ -184,19 +184,25 @@ import Testing
         #expect(try !isNoted())
     }
 
-    @Test func `a failed transfer is no warning while the tests pass`() throws {
+    @Test(arguments: [
+        ("the transfer broke", true), ("timed out in KVPoll.WaitingForInput", false),
+        ("E0506 07:10:00.100200 7 a.cpp:1] no mapping", false),
+    ])
+    func `a failed transfer is no warning while the tests pass, if a cancel can explain it`(
+        line: String, isExcused: Bool
+    ) throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         let process = try #require(cluster.processes(of: "prefill-0").first)
         let index = cluster.index(process.node)
         cluster.pass(.seconds(2))
         let time = finding("exception", cluster, on: index).time
-        let found = LogFinding(kind: "cache-transfer", line: "the transfer broke", time: time)
+        let found = LogFinding(kind: "cache-transfer", line: line, time: time)
         cluster.simulation.give(.logFound(process.shard, [found]), to: index)
         cluster.pass(.seconds(2))
         #expect(
             try cluster.status(index).notes.filter { $0.text.contains("transfer") }.map(\.severity)
-                == [.info])
+                == [isExcused ? .info : .warning])
     }
 
     @Test func `findings of an older generation do not affect the newer one`() throws {

@@ -46,6 +46,22 @@ extension EnginesTests {
             #expect(lines?.last?.hasSuffix("EI0006 <secret>") == true)
         }
 
+        @Test func `an old error of all processes does not displace a later one`() throws {
+            let bench = try Workbench()
+            let path = "\(bench.state)/ascend"
+            try Files.makeDirectories("\(path)/debug/plog")
+            for number in 0...15 {
+                let text = plog(
+                    getpid(), from: 100 + number, [number < 15 ? "ret=107030" : "EI0016 tls"])
+                try Files.replace(
+                    "\(path)/debug/plog/plog-\(getpid())_\(number).log", with: Array(text.utf8))
+            }
+            let logs = PlogDirectory(
+                [NamedValue("ASCEND_PROCESS_LOG_PATH", path)], processID: getpid())
+            #expect(
+                logs?.read(until: 1_900_000_000_000_000, zone: 0).findings.last?.kind == "EI0016")
+        }
+
         /// The log lines of one process, one millisecond apart.
         private func plog(_ process: Int32, from millisecond: Int, _ lines: [String]) -> String {
             lines.enumerated().map { index, line in
