@@ -127,7 +127,7 @@ extension ReplicatedState {
 
     /// Whether a finding may be caused by an engine of this cluster, and then disappears with it.
     public func isOfRunningEngine(_ finding: GateFinding) -> Bool {
-        [.holders, .ports].contains(finding.check) && finding.node.map(runsEngine) ?? false
+        finding.mayEndWithEngine && finding.node.map(runsEngine) ?? false
     }
 }
 

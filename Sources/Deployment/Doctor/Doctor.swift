@@ -109,7 +109,9 @@ struct Checker {
             guard case .silent(let reason) = examined.answer else { continue }
             report(
                 .error, examined.node, reason,
-                remedy: "check the host and its agent: systemctl status glm-agent")
+                remedy: cluster.hasAgents
+                    ? "check the host and its agent: systemctl status glm-agent"
+                    : "check the host and its login")
         }
         for (node, found) in answered {
             for trouble in found.troubles {

@@ -160,6 +160,8 @@ public struct NodeExamination: Codable, Hashable, Sendable {
     public var floating: AddressSurvey?
     /// Nil if the firewall is off, and before a launch.
     public var exposure: PortExposure?
+    /// Nil if the node has not seen scripts lately, and after its first launch.
+    public var scripts: ScriptState?
 
     public init(inventory: NodeInventory, environment: [NamedValue]) {
         self.inventory = inventory
@@ -274,7 +276,11 @@ public struct ClusterExamination: Hashable, Sendable {
     /// Empty if the preflight was not requested.
     public var preflights: [NodeFact<[ReadCommand]>]
     /// Whether only the nodes of one group were examined, although the plan has more nodes.
-    public let isOneGroup: Bool
+    public private(set) var isOneGroup: Bool
+    /// False if the nodes were asked through ssh.
+    public var hasAgents = true
+    /// Why planned commands cannot be translated for the installed software.
+    public var refusals: [GateFinding] = []
 
     public init(
         nodes: [ExaminedNode], dials: [Dial] = [], pings: [FabricProbe] = [],
@@ -286,6 +292,18 @@ public struct ClusterExamination: Hashable, Sendable {
         self.pings = pings
         self.preflights = preflights
         self.isOneGroup = isOneGroup
+    }
+
+    /// The part that the launch gate would examine for a group on these nodes.
+    public func part(of group: [NodeID]) -> ClusterExamination {
+        var part = self
+        part.isOneGroup = true
+        part.nodes = nodes.filter { group.contains($0.node) }
+        part.dials = dials.filter { group.contains($0.from) }
+        part.pings = pings.filter { group.contains($0.from) }
+        part.software = software.filter { group.contains($0.key) }
+        part.preflights = preflights.filter { group.contains($0.node) }
+        return part
     }
 
     /// Whether one host was examined without an agent. Then the plan and the other nodes are unknown.

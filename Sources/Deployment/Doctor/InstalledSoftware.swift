@@ -100,6 +100,9 @@ public struct TransferMismatch: Hashable, Sendable {
 extension Checker {
     /// Part of check 7. If a search fails, the published command is launched, and its own error message tells more.
     mutating func checkInstalledSoftware() {
+        for refusal in cluster.refusals {
+            report(.error, refusal.node, refusal.evidence, remedy: refusal.remedy)
+        }
         for (node, software) in cluster.installed {
             if let doubt = software.doubt {
                 report(

@@ -61,6 +61,11 @@ extension ClusterSimulation {
         found.address = nodes[index].address
         (found.ownProcesses, found.modelPath) = (own, plan.modelPath)
         found.untuned = []
+        if plan.isBeforeHandover {
+            let time = now
+            hosts[index].scripts?.observe(found, at: time)
+            found.scripts = hosts[index].scripts?.state
+        }
         found.ports = plan.shards.flatMap(\.endpoints).prefix(1).map { PlannedPort($0, .free) }
         return found
     }

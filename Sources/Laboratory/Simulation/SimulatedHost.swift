@@ -6,6 +6,7 @@ import Ascend
 import Base
 import ClusterState
 import Consensus
+import Doctor
 import Node
 import Planning
 import Supervision
@@ -60,6 +61,8 @@ struct SimulatedHost {
     var defect: (@Sendable (inout NodeInventory) -> Void)?
     /// The directories of weights that this host lacks. It has all others.
     var missingWeights: Set<String> = []
+    /// Nil unless a test lets scripts run here. A driver that frees its dies late must not look like them.
+    var scripts: ScriptWatch?
     /// Whether the node runs an agent. A node outside the original cluster does so only after it joins.
     var isInService = true
     /// Whether its file says that it joins an existing cluster.

@@ -23,6 +23,8 @@ struct ClusterKnowledge: NodePart, Sendable {
     private(set) var inventories: [NodeID: SentInventory] = [:]
     /// These inventories, as far as this version can read them.
     private(set) var examinations: [NodeID: NodeExamination] = [:]
+    /// When an operator has last told this leader to start the whole deployment.
+    var startOrderedAt: Instant?
 
     init(_ view: NodeView, term: Term) {
         self.view = view

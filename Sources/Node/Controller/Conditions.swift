@@ -55,7 +55,8 @@ struct Conditions: Sendable {
                 gate: gates[name]?.findings ?? [],
                 answers: .no, launchAt: wait.launchIn.map { (cluster.wall + $0).second })
             summary.generation = state.record(of: name).generation
-            if case .waits(let obstacle, _) = wait.reason, obstacle.isOfGate {
+            let isTakingOver = GateRules(cluster: cluster).isTakingOver(gates[name])
+            if case .waits(let obstacle, _) = wait.reason, obstacle.isOfGate, !isTakingOver {
                 let (since, limit) = (
                     before.obstructedSince[name] ?? cluster.now, cluster.timing.obstacleLimit
                 )

@@ -62,6 +62,7 @@ struct Controller: Sendable {
     }
 
     private mutating func reconcile() {
+        cluster.startOrderedAt = orders.startOrderedAt
         let unreachable = cluster.unreachable
         for node in unreachable { cluster.forgetReports(of: node) }
         handover.reconcile(cluster, unreachable: unreachable, steps: &steps)

@@ -175,12 +175,32 @@ struct GateReconciler: Sendable {
             found.first(where: \.sharesStore) ?? found.first { $0.decodeRankLimit != nil }
             ?? found.first
         let software = group.nodes.first.flatMap { examination.software[$0] }
-        findings = rules.unsupportedSettings(of: group, for: software) + findings
+        findings =
+            (cluster.state.deployment?.unsupportedSettings(of: group, for: software) ?? [])
+            + findings
+        let waitOfOther =
+            gate.scripts == nil ? nil : waitForRunningScripts(beside: group.name, at: cluster.now)
+        let wait = examination.waitForScripts(accepting: rules.accepted) ?? waitOfOther
+        gate.scripts = examination.scripts ?? (waitOfOther == nil ? nil : .ended)
+        if let wait, !rules.skipsQuietTime {
+            // The status tells the first finding. An operator must hear of the others before the scripts end.
+            let others = findings.filter { $0.effect == .blocks && !$0.mayEndWithEngine }
+            findings = (others + [wait] + findings).uniqued
+        }
         gate.round = nil
         gate.findings = Array(findings.prefix(Self.findingsLimit))
         gate.foundAt = cluster.now
         gate.examinations += 1
         noteBlockages(of: group, findings, cluster)
+    }
+
+    /// The scripts may have lost only one of their groups. If we took its nodes, neither service could work.
+    private func waitForRunningScripts(beside group: GroupName, at now: Instant) -> GateFinding? {
+        let others = gates.filter { name, gate in
+            name != group && gate.scripts == .running && now - gate.foundAt < ScriptWatch.quietTime
+        }
+        return others.sorted { $0.key < $1.key }.flatMap { $0.value.findings ?? [] }.first(
+            where: \.isWaitForScripts)
     }
 
     /// The gate repeats an examination with errors in each interval. So a longer pause ends a series, and so does a new revision.

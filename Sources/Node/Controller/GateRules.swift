@@ -13,23 +13,27 @@ import WireProtocol
 struct GateRules: ClusterReader {
     let cluster: ClusterKnowledge
 
-    /// Only SGLang needs dies, and only the operator knows what a custom command needs. Other groups notice a port
-    /// conflict when they start. The installed software is always examined, because the commands depend on it.
+    /// How often the gate examines nodes while it waits for the end of the scripts.
+    private static let scriptsInterval = Duration.seconds(30)
+
     func scope(of group: Assignment) -> DoctorRound.Scope? {
-        guard let deployment = state.deployment else { return nil }
-        let engine = deployment.engine
-        var examinesHosts = false
-        if case .check(_, let always) = deployment.policy.launchGate, group.role.isEngine {
-            examinesHosts = engine.isSGLang || always && engine != .rehearsal
-        }
-        guard examinesHosts || engine.isSGLang && group.role != .store else { return nil }
-        return DoctorRound.Scope(
-            group: group.name, examinesHosts: examinesHosts,
-            hasPreflight: deployment.policy.hasPreflight)
+        var scope = state.deployment?.gateScope(of: group)
+        scope?.sparesFabricWhile = skipsQuietTime ? [.running] : [.running, .ended]
+        return scope
+    }
+
+    /// `start` tells that the scripts end on purpose. An old order says nothing about their next restart.
+    var skipsQuietTime: Bool {
+        cluster.startOrderedAt.map { now - $0 < ScriptWatch.quietTime } ?? false
+    }
+
+    /// Whether the group waits for a handover that has begun. That needs no operator.
+    func isTakingOver(_ gate: LaunchGate?) -> Bool {
+        gate?.scripts == .ended || gate?.scripts == .running && skipsQuietTime
     }
 
     var accepted: [AcceptedFinding] {
-        if case .check(let accepted, _) = view.policy.launchGate { accepted } else { [] }
+        view.policy.acceptedFindings
     }
 
     func subject(of group: Assignment) -> LaunchGate.Subject {
@@ -43,6 +47,7 @@ struct GateRules: ClusterReader {
     func nextExamination(of gate: LaunchGate, expires: Bool) -> Instant? {
         guard let obstacles = gate.obstacles else { return now }
         guard obstacles.isEmpty else {
+            if gate.scripts != nil, !skipsQuietTime { return gate.foundAt + Self.scriptsInterval }
             return gate.foundAt + min(configuration.gateInterval, .seconds(gate.examinations))
         }
         return expires ? gate.foundAt + configuration.gateAge * 2 / 3 : nil
@@ -68,11 +73,31 @@ struct GateRules: ClusterReader {
         }
     }
 
+}
+
+extension Policy {
+    var acceptedFindings: [AcceptedFinding] {
+        if case .check(let accepted, _) = launchGate { accepted } else { [] }
+    }
+}
+
+extension Deployment {
+    /// Only SGLang needs dies, and only the operator knows what a custom command needs. Other groups notice a port
+    /// conflict when they start. The installed software is always examined, because the commands depend on it.
+    func gateScope(of group: Assignment) -> DoctorRound.Scope? {
+        var examinesHosts = false
+        if case .check(_, let always) = policy.launchGate, group.role.isEngine {
+            examinesHosts = engine.isSGLang || always && engine != .rehearsal
+        }
+        guard examinesHosts || engine.isSGLang && group.role != .store else { return nil }
+        return DoctorRound.Scope(
+            group: group.name, examinesHosts: examinesHosts, hasPreflight: policy.hasPreflight)
+    }
+
     /// A finding if the group's command cannot be translated for the installed SGLang or router.
     func unsupportedSettings(of group: Assignment, for software: InstalledSoftware?)
         -> [GateFinding]
     {
-        guard let profile = state.deployment?.profile else { return [] }
         do {
             if let role = profile.role(group.role) {
                 _ = try profile.translated(role, into: software?.dialect)

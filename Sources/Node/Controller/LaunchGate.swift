@@ -37,6 +37,8 @@ struct LaunchGate: Equatable, Sendable {
     var sglang: Version?
     /// The MemFabric on the nodes. Nil if it is unknown or not needed.
     var transfer: TransferRule?
+    /// What the last examination has found of the operator's scripts.
+    var scripts: ScriptState?
     /// When the last examination ended.
     var foundAt = Instant.zero
     var examinations = 0

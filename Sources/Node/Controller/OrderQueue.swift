@@ -8,6 +8,9 @@ import WireProtocol
 struct OrderQueue: Sendable {
     private var waiting: [(order: Order, asker: Recipient, requester: Requester)] = []
 
+    /// When an operator has last started the whole deployment.
+    private(set) var startOrderedAt: Instant?
+
     private static let limit = 1024
 
     var askers: [Recipient] { waiting.map(\.asker) }
@@ -25,6 +28,7 @@ struct OrderQueue: Sendable {
     mutating func commitNext(_ cluster: ClusterKnowledge, steps: inout StepQueue) -> Bool {
         guard !waiting.isEmpty else { return false }
         let (order, asker, requester) = waiting.removeFirst()
+        if case .start(nil) = order { startOrderedAt = cluster.now }
         var next = cluster.state
         // An operator who stops a group also ends its orphan.
         if case .stop(let group, _) = order, cluster.hasHeardLiveMembers {

@@ -19,6 +19,8 @@ public struct DoctorRound: Equatable, Sendable {
         /// False asks only for the installed software.
         var examinesHosts = true
         var hasPreflight = false
+        /// The states of the scripts in which no die is pinged. The gate repeats its examination while it waits.
+        var sparesFabricWhile: [ScriptState] = []
     }
 
     private enum Stage: Equatable, Sendable { case facts, reach, software, preflight }
@@ -121,9 +123,10 @@ public struct DoctorRound: Equatable, Sendable {
         let mesh = FabricMesh(
             dies: (own?.dies.value ?? []).map(\.id),
             peers: peers.map { ($0.node, Self.addresses($0.found.inventory)) })
+        let sparesFabric = scope.sparesFabricWhile.contains { $0 == examination.scripts }
         return .reach(
             dials: dials + scope.served.filter { $0.node != node },
-            pings: mesh.pings(isWhole: scope.group == nil))
+            pings: sparesFabric ? [] : mesh.pings(isWhole: scope.group == nil))
     }
 
     private static func addresses(_ inventory: NodeInventory) -> [DieID: String] {

@@ -29,6 +29,8 @@ public struct HostPlan: Sendable {
     public var hasPreflight = false
     /// The search paths that the profile sets for the engines.
     public var searchPaths: [NamedValue] = []
+    /// Whether the cluster has never served, and has launched no engine here. Scripts may then use the dies.
+    public var isBeforeHandover = true
 }
 
 /// A shard that the plan assigns to this node.
@@ -56,27 +58,30 @@ public struct ShardOfPlan: Sendable {
     }
 }
 
-extension Worker {
-    /// The plan for one group or for all. Each command is translated into its dialect. Without a dialect
-    /// it is as the profile has it. The file's deployment stands in while this node has no agreed one.
-    func hostPlan(
-        of group: GroupName? = nil, dialect: (LaunchSpec, EngineKind) -> Dialect? = { _, _ in nil }
-    ) -> HostPlan {
-        let wanted = deployment ?? configuration.deployment
-        let groups = (state.plan?.groups ?? []).filter { group == nil || $0.name == group }
+/// Makes the plan of one host, for an agent or for a file.
+struct HostPlanner {
+    let deployment: Deployment
+    let local: NodeID
+    let interface: String
+    var generation: (Assignment) -> Generation = { _ in Generation.none.next }
+    var stage: (GroupName) -> ShardOfPlan.Stage = { _ in .planned }
+
+    /// Each command is translated into its dialect. Without a dialect it is as the profile has it.
+    func plan(for groups: [Assignment], dialect: (LaunchSpec, EngineKind) -> Dialect?) -> HostPlan {
         let shards = plannedShards(of: groups, dialect: dialect)
         let own = shards.map(\.spec).filter(\.role.isEngine)
         let examples = groups.filter(\.role.isEngine).grouped(by: \.role).map { $0.members[0] }
         return HostPlan(
-            engine: wanted.engine, modelPath: wanted.modelPath,
-            python: wanted.profile.command.first ?? "python3", sources: wanted.profile.source,
-            shards: shards, objection: checked?.objection,
-            floatingAddress: wanted.endpoint?.address,
+            engine: deployment.engine, modelPath: deployment.modelPath,
+            python: deployment.profile.command.first ?? "python3",
+            sources: deployment.profile.source,
+            shards: shards,
+            floatingAddress: deployment.endpoint?.address,
             engines: own.isEmpty
                 ? plannedShards(of: examples, as: .master, dialect: dialect).map(\.spec) : own,
-            hasPreflight: wanted.engine.isSGLang && wanted.policy.hasPreflight
-                && wanted.policy.launchGate != .off,
-            searchPaths: own.first?.environment.searchPaths ?? wanted.profile.searchPaths)
+            hasPreflight: deployment.engine.isSGLang && deployment.policy.hasPreflight
+                && deployment.policy.launchGate != .off,
+            searchPaths: own.first?.environment.searchPaths ?? deployment.profile.searchPaths)
     }
 
     private func plannedShards(
@@ -85,28 +90,27 @@ extension Worker {
     )
         -> [ShardOfPlan]
     {
-        guard let deployment else { return [] }
         let profile = deployment.profile
         return groups.compactMap { planned in
             guard let rank = rank ?? planned.rank(of: local), profile.hasCommand(for: planned)
             else {
                 return nil
             }
-            let shard = nextShard(of: planned, rank)
-            let group = planned.launched(in: shard.generation, of: profile)
+            let generation = self.generation(planned)
+            let group = planned.launched(in: generation, of: profile)
             var spec = LaunchSpec.make(
                 profile: profile, modelPath: deployment.modelPath, group: group, rank: rank,
-                interface: configuration.interface)
+                interface: interface)
             var refusal: String?
             do throws(DialectRefusal) {
                 spec = try LaunchSpec.make(
                     profile: profile, modelPath: deployment.modelPath, group: group, rank: rank,
-                    interface: configuration.interface, sglang: dialect(spec, deployment.engine))
+                    interface: interface, sglang: dialect(spec, deployment.engine))
             } catch {
                 refusal = "\(error)"
             }
             let ports = PortMap(
-                profile: profile, group: group, rank: rank, generation: shard.generation)
+                profile: profile, group: group, rank: rank, generation: generation)
             return ShardOfPlan(
                 name: group.role.isEngine ? "\(group.name)/\(rank)" : group.name.name, spec: spec,
                 endpoints: ports.mustBeFree,
@@ -115,8 +119,32 @@ extension Worker {
                 },
                 searchedPorts: ports.searched.compactMap { claim in
                     PortRange(claim.ports).map { SearchedPorts($0, by: claim.purpose) }
-                }, stage: stage(of: group.name), refusal: refusal)
+                }, stage: stage(group.name), refusal: refusal)
         }
+    }
+
+}
+
+extension Worker {
+    /// The plan for one group or for all. The file's deployment stands in while this node has no agreed one.
+    func hostPlan(
+        of group: GroupName? = nil, dialect: (LaunchSpec, EngineKind) -> Dialect? = { _, _ in nil }
+    ) -> HostPlan {
+        let planner = HostPlanner(
+            deployment: deployment ?? configuration.deployment, local: local,
+            interface: configuration.interface,
+            generation: { nextShard(of: $0, .master).generation }, stage: { stage(of: $0) })
+        let groups = (state.plan?.groups ?? []).filter { group == nil || $0.name == group }
+        var plan = planner.plan(for: deployment == nil ? [] : groups, dialect: dialect)
+        plan.objection = checked?.objection
+        plan.isBeforeHandover = state.provenRevision == 0 && !hasLaunchedEngine
+        return plan
+    }
+
+    private var hasLaunchedEngine: Bool {
+        let own = (state.plan?.groups ?? []).filter { $0.role.isEngine && $0.nodes.contains(local) }
+        return own.contains { state.record(of: $0.name).generation != .none }
+            || shards.keys.contains { $0.group.role?.isEngine == true }
     }
 
     private func stage(of group: GroupName) -> ShardOfPlan.Stage {

@@ -26,10 +26,13 @@ public final class NodeExaminer {
     private var cached: (request: InventoryRequest, found: NodeInventory, at: Instant)?
     private var waiting: [InventoryRequest: [(NodeInventory) -> Void]] = [:]
     private var idle = IdleMemory()
+    private var scripts = ScriptWatch()
     let listeners: PlannedListeners
 
     /// The largest age of a cached inventory. Several doctors within this time get the same one.
     private static let maxAge = Duration.seconds(10)
+    /// Beside scripts, only a person's doctor asks hccn_tool more often than this.
+    private static let fabricAgeBesideScripts = Duration.seconds(3600)
     /// How long the node listens. The others connect only after the slowest node has reported its facts.
     static let listenLimit = NodeConfiguration.standardExaminationTimeout + .seconds(30)
     private static let dialLimit = Duration.seconds(3)
@@ -62,7 +65,10 @@ public final class NodeExaminer {
         completion: @escaping (NodeExamination) -> Void
     ) {
         let (shards, askedAt) = (plan.shards, loop.now)
-        examineHost(plan, isBeforeLaunch ? .launch : .whole, stateDirectory: stateDirectory) {
+        examineHost(
+            plan, isBeforeLaunch ? .launch : .whole, stateDirectory: stateDirectory,
+            isForPerson: !isBeforeLaunch
+        ) {
             [self] found in
             var found = found
             found.address = address
@@ -86,11 +92,17 @@ public final class NodeExaminer {
     /// The part of an examination that touches no port and no other host.
     func examineHost(
         _ plan: HostPlan, _ scope: InventoryRequest.Scope, stateDirectory: String,
+        isForPerson: Bool = false,
         completion: @escaping (NodeExamination) -> Void
     ) {
         // A process of ours that ends during the inventory must not look like a foreign one.
         findOwnProcesses(stateDirectory) { [self] before in
-            takeInventory(request(for: plan, scope)) { [self] inventory in
+            if !plan.isBeforeHandover { scripts = ScriptWatch() }
+            var asked = request(for: plan, scope)
+            if scripts.state == .running, !isForPerson {
+                asked.fabricMaxAge = Self.fabricAgeBesideScripts
+            }
+            takeInventory(asked) { [self] inventory in
                 idle.learn(from: inventory)
                 // A container inherits nothing from the agent.
                 var found = NodeExamination(
@@ -102,9 +114,12 @@ public final class NodeExaminer {
                 found.model = plan.engines.first.map {
                     ModelOptions(argv: $0.argv, diesOnNode: $0.schedulers?.count ?? 1)
                 }
-                findOwnProcesses(stateDirectory) { own in
+                findOwnProcesses(stateDirectory) { [self] own in
                     found.ownProcesses = (before.processes + own.processes).uniqued
                     found.abandoned = own.abandoned
+                    if plan.isBeforeHandover { scripts.observe(found, at: loop.now) }
+                    found.scripts = scripts.state
+                    if !holdsPlannedPorts { listeners.releasePlanned() }
                     completion(found)
                 }
             }
@@ -173,6 +188,9 @@ public final class NodeExaminer {
 
     // MARK: - Ports
 
+    /// Scripts that start again need the same ports.
+    private var holdsPlannedPorts: Bool { scripts.state == nil }
+
     /// Checks the planned ports. Ports of a running shard are never bound, not even for a moment, as its engine needs
     /// them. The examiner connects to them instead. Ports of a shard that waits for them are bound only for a moment,
     /// as the shard does itself.
@@ -188,7 +206,8 @@ public final class NodeExaminer {
         ports.conflicts(asked) { [self] conflicts in
             let taken = conflicts.map { PlannedPort($0.endpoint, .taken, reason: $0.reason) }
             let refused = Set(taken.map(\.endpoint))
-            let open = planned.filter { !refused.contains($0) }.map { listeners.listen(on: $0) }
+            let free = holdsPlannedPorts ? planned.filter { !refused.contains($0) } : []
+            let open = free.map { listeners.listen(on: $0) }
             let found = taken + open + searchedPorts(shards, address, inventory)
             dialAll(begun, from: address) { failures in
                 let open = zip(begun, failures).filter { $1 == nil }.map { PlannedPort($0.0, .own) }
@@ -202,7 +221,7 @@ public final class NodeExaminer {
         _ shards: [ShardOfPlan], _ address: String, _ inventory: NodeInventory
     ) -> [PlannedPort] {
         let planned = shards.filter { $0.stage == .planned && $0.spec.role.isEngine }
-        let ranges = planned.flatMap(\.searchedPorts).uniqued
+        let ranges = holdsPlannedPorts ? planned.flatMap(\.searchedPorts).uniqued : []
         let found = ranges.compactMap { listeners.listen(within: $0, at: address) }
         guard !planned.isEmpty, let range = inventory.kernel.ephemeralPorts.value else {
             return found

@@ -79,6 +79,9 @@ final class PlannedListeners {
         for endpoint in endpoints { fixed.removeValue(forKey: endpoint)?.close() }
     }
 
+    /// Closes the fixed ports at once.
+    func releasePlanned() { release(Array(fixed.keys)) }
+
     /// Closes all ports at once.
     func release() {
         for listener in Array(fixed.values) + Array(searched.values) { listener.close() }

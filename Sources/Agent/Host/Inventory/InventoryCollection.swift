@@ -108,7 +108,8 @@ final class InventoryCollection {
         queueTimeout: Duration = InventoryCollection.fabricTimeout
     ) {
         fabric.ask(
-            ["-i", "\(dies[index].id)", subject, "-g"], maxAge: .zero, queueTimeout: queueTimeout,
+            ["-i", "\(dies[index].id)", subject, "-g"], maxAge: request.fabricMaxAge,
+            queueTimeout: queueTimeout,
             parse: parse,
             completion: join.awaiting { self.dies[index].fabric[keyPath: field] = $0 })
     }

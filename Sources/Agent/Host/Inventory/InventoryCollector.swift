@@ -19,6 +19,8 @@ public struct InventoryRequest: Hashable, Sendable {
     public var searchPaths: [NamedValue] = []
     /// How old a cached answer of npu-smi may be.
     public var maxAge: Duration
+    /// How old a cached answer of hccn_tool may be.
+    public var fabricMaxAge = Duration.zero
     /// How much to collect.
     public var scope = Scope.whole
 

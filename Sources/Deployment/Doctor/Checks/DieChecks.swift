@@ -12,6 +12,9 @@ extension Checker {
 
     private mutating func checkHolders(_ node: NodeID, _ found: NodeExamination) {
         let inventory = found.inventory
+        if found.scripts == .ended {
+            report(.info, node, "another service has just ended: \(ScriptWatch.rule)")
+        }
         for left in found.abandoned { report(left, node) }
         if let gap = inventory.holders.gap { report(node, gap: gap) }
         let own = Set(found.ownProcesses)

@@ -23,7 +23,7 @@ extension Checker {
         }
         let places = answered.filter { $0.found.inventory.place != nil }
         if places.count > 1 && cluster.pings.isEmpty {
-            report(.unknown, nil, "no die was pinged", remedy: "ask through an agent")
+            report(.unknown, nil, "no die was pinged", remedy: "run glm-agent doctor")
         }
         return "one super pod, every virtual NIC is up, \(cluster.pings.count) pings were answered"
     }
