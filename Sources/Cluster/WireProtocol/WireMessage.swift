@@ -264,7 +264,7 @@ public enum NodeQuestion: Hashable, Sendable {
 }
 
 /// A port to connect to.
-public struct DialTarget: Hashable, Sendable {
+public struct DialTarget: Codable, Hashable, Sendable {
     /// The node that listens on the port.
     public let node: NodeID
     public let endpoint: Endpoint
@@ -276,7 +276,7 @@ public struct DialTarget: Hashable, Sendable {
 }
 
 /// An address on the HCCS fabric to ping.
-public struct PingTarget: Hashable, Sendable {
+public struct PingTarget: Codable, Hashable, Sendable {
     /// The physical id of the die that sends the ping.
     public let die: Int
     /// The node with that address.

@@ -3,7 +3,9 @@
 import contextlib
 import json
 import os
+import pathlib
 import re
+import shutil
 import signal
 import time
 
@@ -319,6 +321,90 @@ class DeadNode(Cluster):
         self.network.link(int(first), "up")
         wait_for("the return", lambda: all(member["state"] == "alive" for member in self.nodes[1].status()["members"]))
         self.apply()
+
+
+class BesideScripts(Cluster):
+    """Pretend NPUs, and an SGLang that has only its version."""
+
+    HELD = "processes='" + " ".join(f"{4700 + die}:{die}:58000:python3" for die in range(16)) + "'"
+
+    def pretend(self, facts="", nodes=None):
+        for node in nodes or self.nodes:
+            node.sh(f"PATH=/usr/bin /opt/pretend/make-root /opt/npu server={node.name[-1]} {facts}")
+
+    def fabric_calls(self):
+        return sum(text.count("hccn_tool") for text in self.everywhere("cat /opt/npu/var/log/pretend/calls"))
+
+    def generations(self):
+        return {group["generation"] for group in self.status(code=3)["groups"]}
+
+    def test_the_obstacles_come_first_and_a_restart_hands_no_node_over(self):
+        self.init()
+        self.edit("engine: rehearsal", "engine: sglang\nhost_root: /opt/npu")
+        self.edit("/data/m", "/data/glm-5.1")
+        self.write("agent.yaml", re.sub("(?m)^overrides:.*", "", self.read("agent.yaml")))
+        for node in self.nodes:
+            shutil.copytree(pathlib.Path(__file__).parents[2] / "Support/PretendNode", node.path("/opt/pretend"))
+        self.pretend(self.HELD)
+        self.pretend(self.HELD + " cann=9.0.0", self.nodes[3:])
+        self.nodes[2].sh("rm -r /opt/npu/data/glm-5.1")
+        self.everywhere("mkdir -p /usr/local/bin; cd /usr/local/bin; ln -s /opt/npu$PWD/python3 .; ln -s python3 python; cp /bin/true sgl-router")
+        self.nodes[0].sh("systemd-run --quiet bash -c 'exec -a \"python3 -m sglang.launch_server\" sleep 900'")
+
+        obstacles = ["--api-key", "node-3: the directory of the weights is missing", "9.0.0"]
+        self.glm("doctor", "agent.yaml", code=3,
+                 says=[*obstacles, "cannot be imported", "12 connections succeeded", "the clocks were not compared"])
+        self.apply("--dry-run", says=[*obstacles, "not checked"])
+        with self.start("doctor", "agent.yaml") as command:
+            wait_for("the stage", lambda: self.nodes[0].sh(TRACES), 60)
+            command.kill()
+        wait_for("clean nodes", lambda: self.everywhere(TRACES + " 2>&1 || true") == [""] * 4, 90)
+        self.assertNotIn("End it when", self.apply(code=3, says=[*obstacles, "cannot be imported", "Let it run"]))
+
+        self.pretend(self.HELD, self.nodes[2:])
+        self.write("agent.yaml", re.sub("(?m)^api_key_file:.*", "", self.read("agent.yaml")))
+        self.assertNotIn("--api-key", self.apply("--no-wait", says=["Let it run"]).rpartition("examining")[2])
+        self.append("preflight: off")
+        self.apply("--timeout", "5s", code=8, says=["End it when you are ready"])
+        self.check_the_wait()
+
+    def check_the_wait(self):
+        def why():
+            return self.status(code=3)["groups"][0]["why"]
+
+        wait_for("the reason", lambda: "another service runs" in why(), 120)
+        time.sleep(20)
+        before = self.fabric_calls()
+        self.assertGreater(before, 0)
+        time.sleep(65)
+        self.assertEqual(self.fabric_calls(), before)
+        self.assertEqual(self.everywhere("ss -Hltn 'sport >= 8000 and sport < 32768'"), [""] * 4)
+
+        self.everywhere("echo processes= >>/opt/npu/state; rm -r /opt/npu/proc/47*")
+        wait_for("the quiet time", lambda: "has just ended" in why(), 90)
+        self.glm("why", code=3, says=["has just ended", "glm-agent start"])
+        time.sleep(35)
+        self.assertEqual((self.generations(), self.fabric_calls()), ({0}, before))
+        self.glm("start", "--no-wait")
+        wait_for("a launch", lambda: self.generations() != {0}, 60)
+
+
+class Endings(Cluster):
+    def test_apply_tells_what_it_has_left_undone(self):
+        self.init("--profile", "glm-5.1-w4a8-16p-in3k5-out1k5-50ms")
+        self.append("groups: {mixed: 2}")
+        self.edit("0.05}", "0.05, HCCL_BUFSIZE: 1, PYTHONPATH: /opt/own}")
+        self.assertIn("HCCL_BUFSIZE", self.apply().partition("step 1 of")[2])
+
+        self.glm("stop", "mixed-1", "-y")
+        self.append("warm_weights: false")
+        self.assertNotIn("done: the cluster", self.apply(says=["done, except"]))
+
+        self.edit("mixed: 2", "mixed: 1")
+        self.nodes[3].sh("systemctl stop sshd")
+        self.write("agent.yaml", re.sub(".*name: node-4.*\n", "", self.read("agent.yaml")))
+        output = self.apply("--remove-nodes", code=3, says=["node-4 keeps its files", "node-4: removed"])
+        self.assertNotIn("done: the cluster", output)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
-// `glm-agent doctor`: checks everything that may prevent a launch. It examines all nodes through the agent, or only
-// this host without an agent. It changes nothing.
+// `glm-agent doctor`: checks everything that may prevent a launch. It examines all nodes through the agent or through
+// ssh, or only this host. It changes nothing.
 
 import AgentRuntime
 import Ascend
@@ -9,6 +9,8 @@ import Doctor
 import EventLoop
 import Glibc
 import Host
+import Planning
+import YAML
 
 func examine(_ invocation: Invocation) throws -> ExitCode {
     let arguments = invocation.arguments
@@ -17,14 +19,48 @@ func examine(_ invocation: Invocation) throws -> ExitCode {
         throw invocation.misuse(
             "--preflight needs the agents: without them, there is no plan to check")
     }
+    if arguments.positional(0) != nil, isLocal || arguments.has(.socket) || arguments.has(.config) {
+        throw invocation.misuse("FILE excludes --local, --root, --model, --socket and --config")
+    }
     // Closing the loop waits for a disk that hangs, so the diagnosis is printed first.
     let loop = try Loop()
     defer { loop.close() }
-    let doctorReport = try isLocal ? examineHost(invocation, loop) : examineCluster(invocation)
+    let doctorReport: DoctorReport
+    if let path = arguments.positional(0) {
+        doctorReport = try examineFile(path, invocation)
+    } else {
+        doctorReport = try isLocal ? examineHost(invocation, loop) : examineCluster(invocation)
+    }
     invocation.show(doctorReport) { DoctorView(doctorReport: doctorReport, screen: $0).text }
     // Dies that could not be examined count as an error. With --strict, warnings and unknown facts count too.
-    let limit: Severity = arguments.has(.strict) ? .unknown : .error
+    let limit: Doctor.Severity = arguments.has(.strict) ? .unknown : .error
     return !doctorReport.unexamined.isEmpty || doctorReport.worst >= limit ? .notReady : .success
+}
+
+private func examineFile(_ path: String, _ invocation: Invocation) throws -> DoctorReport {
+    let source = try DeploymentFile(path, ifMissing: "`glm-agent init` writes a new file") { nil }
+    guard let whole = source.whole else { throw invocation.misuse("\(path) lists no nodes") }
+    invocation.console.warn(source.warnings)
+    let text = ConfigurationText(source.text, origin: source.path)
+    let found = try RemoteNode.reach(text.nodes(), with: invocation.access.ssh)
+    var invocation = invocation
+    invocation.access = ClusterAccess(invocation.arguments, file: text)
+    let hasAgents = found.nodes.contains { $0.runsAgent && $0.configurationText != nil }
+    if hasAgents, try invocation.control.agreedCluster()?.hasLaunchedEngine == true {
+        invocation.console.complain("note: the agents run, so they examine the deployment in force")
+        return try examineCluster(invocation)
+    }
+    let file = ClusterFile(shared: try SharedConfiguration(local: text), whole: whole)
+    let doctor = FleetDoctor(
+        file: file, nodes: found.nodes, silent: found.failures, invocation: invocation)
+    let hasPreflight = invocation.arguments.has(.preflight) || file.deployment.policy.hasPreflight
+    let examined = try doctor.examine(hasPreflight: hasPreflight)
+    if examined.scripts != nil {
+        invocation.console.complain(
+            "note: another service runs, so checks 1 and 4 name its dies and ports. "
+                + "Not checked: whether its nodes can be reached at the planned ports")
+    }
+    return DoctorReport(of: examined)
 }
 
 private func examineCluster(_ invocation: Invocation) throws -> DoctorReport {

@@ -109,11 +109,14 @@ struct ClusterChange {
                     "\($0) keeps its old agent.yaml, because ssh does not reach it"
                 })
         }
+        if arguments.has(.preview), !invocation.isJSON { try previewObstacles(plan) }
         var code = ExitCode.success
         if isOrder, !plan.keepsFallback {
             try invocation.checkNeeds(of: source)
             code = try invocation.apply(file.deployment, basedOn: plan.facts.cluster?.state) {
                 try lock(for: plan)
+            } whenAgreed: {
+                if !invocation.isJSON { try run.awaitScripts() }
             }
         } else if !plan.keepsFallback {
             if plan.changes.isEmpty {
@@ -138,6 +141,7 @@ struct ClusterChange {
         let endpoint = plan.facts.installed.isEmpty ? file.deployment.endpoint?.address?.host : nil
         try FleetUpdate(invocation, plan.changes, on: nodes).tryAndShow(
             checksFile: file.isSafeToTry, endpoint: endpoint)
+        try previewObstacles(plan)
         let preview = plan.preview(invocation.strategy)
         let undone = cluster?.state.undoWarnings(file.deployment) ?? []
         console.show(
@@ -165,6 +169,19 @@ struct ClusterChange {
         var accepted = invocation
         accepted.consent = Consent(interrupts: preview?.interrupts == true)
         return try FleetRun(plan, on: nodes, accepted).performAll()
+    }
+
+    /// The preflight may run code of the model, so it waits for the yes.
+    private func previewObstacles(_ plan: FleetPlan) throws {
+        let hasLaunched = plan.facts.cluster?.hasLaunchedEngine ?? !plan.facts.installed.isEmpty
+        guard !hasLaunched else { return }
+        if file.isSafeToTry {
+            try FleetDoctor(plan, on: nodes, invocation).showObstacles(hasPreflight: false)
+        } else {
+            console.out(
+                "the nodes were not examined for this file. To do so: glm-agent doctor \(file.path)"
+            )
+        }
     }
 
     /// Takes the lock, and fails unless the plan is still the same.

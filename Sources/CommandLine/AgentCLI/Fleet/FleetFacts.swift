@@ -6,6 +6,7 @@ import ClusterState
 import Membership
 import Node
 import Planning
+import Profiles
 import YAML
 
 /// The operator's agent.yaml, with the files that it names.
@@ -64,6 +65,10 @@ struct AgreedCluster {
     var status: ClusterStatus
     var state: ReplicatedState
     var revoked: [NodeID] = []
+
+    var hasLaunchedEngine: Bool {
+        state.groups.contains { $0.name.role?.isEngine == true && $0.generation != .none }
+    }
 
     func isAlive(_ node: String) -> Bool {
         status.members.contains { $0.node == node && $0.state == .alive }

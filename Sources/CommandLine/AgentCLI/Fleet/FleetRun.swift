@@ -4,6 +4,7 @@ import AgentRuntime
 import Base
 import ClusterState
 import ControlAPI
+import Doctor
 import EventLoop
 import Glibc
 import Membership
@@ -13,7 +14,7 @@ import Profiles
 import Supervision
 import YAML
 
-struct FleetRun {
+final class FleetRun {
     /// How long the agents may take to elect a leader, and to change their roster.
     private static let patience = Duration.seconds(120)
 
@@ -21,6 +22,8 @@ struct FleetRun {
     private let nodes: [RemoteNode]
     private let invocation: Invocation
     private let update: FleetUpdate
+    /// Whether a node has left the cluster and still has its files.
+    private var leavesFiles = false
 
     private var control: ControlClient { invocation.control }
     private var console: Console { invocation.console }
@@ -55,10 +58,18 @@ struct FleetRun {
             guard code == .success else { return code }
         }
         isComplete = plan.leftOut.isEmpty
-        if waits, isComplete, !plan.keepsFallback, plan.steps.last != .planAgain {
+        if leavesFiles { return .notReady }
+        if waits, isComplete, !plan.keepsFallback, plan.steps.last != .planAgain,
+            try !hasExceptions()
+        {
             console.out("done: the cluster is as \(plan.file.path) says")
         }
         return .success
+    }
+
+    private func hasExceptions() throws -> Bool {
+        let status = try control.status()
+        return RolloutGoal(undoneBefore: status.undone?.revision).progress(at: status).hasExceptions
     }
 
     func perform(_ step: FleetPlan.Step) throws -> ExitCode {
@@ -143,6 +154,9 @@ struct FleetRun {
         }
         let found = try RemoteNode.reach(agreed.map { [$0] } ?? [], with: invocation.access.ssh)
         guard let host = found.nodes.first, host.configurationText != nil else {
+            // An interrupted run may have removed the files already.
+            guard found.nodes.isEmpty else { return nil }
+            leavesFiles = true
             console.warn(
                 found.failures.map(\.description) + [
                     "\(node) keeps its files, until: glm-agent uninstall --nodes \(node)"
@@ -183,7 +197,7 @@ struct FleetRun {
             try invocation.apply(plan.target, basedOn: cluster?.state, lock: invocation.lock.check)
             {
                 // A group would start again on its cordoned node, whose old file may forbid that. The old deployment may not allow the drain.
-                try give("/v1/drain", plan.draining)
+                try self.give("/v1/drain", self.plan.draining)
             }
         }
         if (try? result.get()) != .success { try give("/v1/uncordon", plan.ownCordons) }
@@ -212,7 +226,7 @@ struct FleetRun {
     }
 
     /// The launch gate keeps the groups from dies that SGLang holds. The operator decides when that service ends.
-    private func awaitScripts() throws {
+    func awaitScripts() throws {
         guard cluster?.state.provenRevision ?? 0 == 0 else { return }
         func busy() throws -> [String] {
             try zip(nodes, nodes.map { try $0.start(["foreign_engines"]) }.values())
@@ -220,9 +234,14 @@ struct FleetRun {
         }
         let (names, deadline) = (try busy(), currentInstant() + (try invocation.waitLimit()))
         guard !names.isEmpty else { return }
-        console.out(
-            "SGLang already runs on \(names.joined(separator: ", ")). End it when you are ready: the groups then start by themselves."
-        )
+        let runs = "SGLang already runs on \(names.joined(separator: ", "))."
+        let doctor = FleetDoctor(plan, on: nodes, invocation)
+        if try doctor.showObstacles(hasPreflight: plan.target.policy.hasPreflight) {
+            let advice = "Let it run. Remove the obstacles above, and run this command again."
+            guard waits else { return console.warn(["\(runs) \(advice)"]) }
+            throw CommandFailure(runs, whatToDo: advice, exitCode: .notReady)
+        }
+        console.out("\(runs) End it when you are ready: \(ScriptWatch.rule).")
         while waits, currentInstant() < deadline, try !busy().isEmpty {
             sleep(5)
         }

@@ -88,10 +88,18 @@ final class FleetUpdate {
 
     private func stageFiles() throws {
         let staged = targets.filter { !$0.change.isRefresh }
-        try staged.map {
+        let reports = try staged.map {
             try $0.start(script: $1.stageScript(in: stage) + $1.checkScript(in: stage))
         }
         .values(whatToDo: "Nothing was changed.")
+        // The first line is the version.
+        let warnings = zip(staged, reports).map { target, report in
+            (
+                name: target.host.name,
+                lines: report.split(separator: "\n").dropFirst().map(\.printable)
+            )
+        }
+        console.show(byNode(warnings.filter { !$0.lines.isEmpty }))
         try record()
     }
 

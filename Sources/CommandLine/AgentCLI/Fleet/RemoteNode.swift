@@ -50,6 +50,13 @@ struct RemoteNode {
 
     /// Starts node.sh, followed by this script. A heartbeat is an empty line in each second, as long as this process lives.
     func start(script: some Sequence<UInt8>, sendsHeartbeat: Bool = false) throws -> ShellJob {
+        try ShellJob(
+            loop, name, command: shellCommand(sendsHeartbeat: sendsHeartbeat),
+            input: PackageResources.node_sh + script)
+    }
+
+    /// The command that passes its standard input to a bash of root on the node.
+    func shellCommand(sendsHeartbeat: Bool = false) -> String {
         let login = """
             set -- bash -s "$SSH_CONNECTION" "$SSH_AUTH_SOCK"; \
             [ "$(id -u)" = 0 ] || set -- sudo -n "$@"; exec "$@"
@@ -59,8 +66,7 @@ struct RemoteNode {
             ? "{ cat; while kill -0 $PPID && echo; do sleep 1; done; } 2>/dev/null | " : ""
         // An endless answer must not fill the disk. On this host, the limit would also hit the work itself.
         let limit = ssh == Self.localShell ? "" : "ulimit -f 262144; "
-        let command = "\(limit)\(heartbeat)\(ssh) \(shellQuoted(shellLine(["sh", "-c", login])))"
-        return try ShellJob(loop, name, command: command, input: PackageResources.node_sh + script)
+        return "\(limit)\(heartbeat)\(ssh) \(shellQuoted(shellLine(["sh", "-c", login])))"
     }
 
     /// Starts the calls one after the other. Bash runs none of them unless all have arrived.

@@ -15,8 +15,10 @@ final class ShellJob {
     private let child: ChildProcess
     private let results: (output: OpenFile, errors: OpenFile)
 
-    /// Starts the command.
-    init(_ loop: Loop, _ subject: String, command: String, input: [UInt8] = []) throws {
+    /// Starts the command. With `stream`, it reads that descriptor instead of `input`.
+    init(
+        _ loop: Loop, _ subject: String, command: String, input: [UInt8] = [], stream: Int32? = nil
+    ) throws {
         self.loop = loop
         self.subject = subject
         let directory = try makeTemporaryDirectory("glm-agent")
@@ -29,7 +31,9 @@ final class ShellJob {
         try writer.write(input)
         let specification = ChildSpecification(
             executable: "sh", arguments: ["-c", command],
-            descriptors: [reader, output, errors].map { .inherit($0.descriptor) })
+            descriptors: [stream ?? reader.descriptor, output.descriptor, errors.descriptor].map {
+                .inherit($0)
+            })
         child = try withExtendedLifetime(reader) { try ChildProcess(loop, specification) { _ in } }
     }
 

@@ -150,6 +150,18 @@ check() {
     echo "$report"
 }
 
+# examine PROGRAM answers the questions on the standard input. The program gets the limits of the unit, if the host allows them.
+examine() {
+    local code=0
+    trap : HUP PIPE
+    ulimit -n 1048576 2>/dev/null || true
+    ulimit -l unlimited 2>/dev/null || true
+    "$1" examine || code=$?
+    # An agent shares the locks of the vendor's tools.
+    [ -e $configuration ] || pgrep --exact glm-agent >/dev/null || rm -f /run/lock/glm-agent.{npu-smi,hccn_tool}
+    exit $code
+}
+
 # keep_old STAGE PATH… saves the installed files. Each new file gets the owner of the file that it replaces.
 keep_old() {
     local path

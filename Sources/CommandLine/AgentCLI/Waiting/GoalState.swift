@@ -22,6 +22,8 @@ struct GoalState: Hashable {
     var pending: [Pending] = []
     /// The message when the goal is reached.
     var done = ""
+    /// Whether `done` names groups that do not serve.
+    var hasExceptions = false
 }
 
 /// One pending item.

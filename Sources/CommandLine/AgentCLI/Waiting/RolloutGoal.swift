@@ -51,7 +51,8 @@ struct RolloutGoal: Goal {
                     $0.effect == .blocks && [.weights, .holders, .ports].contains($0.check)
                 }
         }
-        if !awaited.isEmpty {
+        let awaitsScripts = status.groups.contains { $0.gate.first?.isWaitForScripts == true }
+        if !awaited.isEmpty || awaitsScripts {
             progress.pending = progress.pending.map {
                 Pending(subject: $0.subject, state: $0.state)
             }
@@ -64,6 +65,7 @@ struct RolloutGoal: Goal {
         }
         if status.wanted != .stopped {
             let stopped = status.allGroups.filter { $0.state == .stopped }.map(\.name)
+            progress.hasExceptions = !stopped.isEmpty
             progress.done =
                 stopped.isEmpty
                 ? "done: every group runs the wanted deployment, and serves"
@@ -71,6 +73,7 @@ struct RolloutGoal: Goal {
                     + "To start it: glm-agent start"
         }
         if !failing.isEmpty {
+            progress.hasExceptions = true
             progress.done =
                 "done, except for what was failing before: \(failing.joined(separator: ", ")). See: glm-agent why"
         }
