@@ -102,7 +102,8 @@ final class ClusterAccess {
         throw CommandFailure(
             (["no agent of the cluster answers"] + failures).joined(separator: "\n  "),
             whatToDo: !nodes.isEmpty
-                ? "`glm-agent apply FILE` installs and starts the agents." : RemoteNode.loginAdvice,
+                ? "`glm-agent apply FILE` installs and starts the agents. `glm-agent doctor FILE` needs none."
+                : RemoteNode.loginAdvice,
             exitCode: .noAgent, request: .unanswered)
     }
 }
