@@ -124,26 +124,16 @@ final class EngineClients {
         driver.loop.soon { [driver] in driver.give(.masterProbed(group, .refused)) }
     }
 
-    /// A prefill group is ready only when its bootstrap server knows all ranks too.
     func probe(_ target: ProbeTarget, as input: @escaping (ProbeResult) -> NodeInput) {
         let completion = { [driver] (result: ProbeResult) in driver.give(input(result)) }
-        func ask(_ first: ProbeQuestion, then second: (ProbeQuestion, Endpoint)? = nil) {
-            probes.probe(first, target.http) { [probes] result in
-                guard result == .answers, let second else { return completion(result) }
-                probes.probe(second.0, second.1, completion: completion)
-            }
+        guard target.role == .store else {
+            return probes.probe(
+                target.kind, target.http, isRouter: target.role == .router,
+                bootstrap: target.bootstrap, completion: completion)
         }
-        switch (target.role, target.kind) {
-        case (.store, _):
-            // Only the connection is checked, as a transfer store has its own protocol.
-            ports.dial(target.http, within: .seconds(5)) { failure in
-                completion(failure.map { .unreachable("\($0)") } ?? .answers)
-            }
-        case (.router, .readiness): ask(.router)
-        case (.router, .liveness): ask(.routerLiveness, then: (.routerWorkers, target.http))
-        case (_, .readiness): ask(.readiness, then: target.bootstrap.map { (.bootstrap, $0) })
-        case (_, .liveness): ask(.liveness)
-        case (_, .ping): ask(.ping)
+        // Only the connection is checked, as a transfer store has its own protocol.
+        ports.dial(target.http, within: .seconds(5)) { failure in
+            completion(failure.map { .unreachable("\($0)") } ?? .answers)
         }
     }
 }

@@ -129,7 +129,8 @@ public final class CanaryClient {
         return request
     }
 
-    private func readSigns(
+    /// The result is nil if nothing could be read. `withOutput` reads the metrics too.
+    public func readSigns(
         of engine: ShardID, _ addresses: Addresses, withOutput: Bool,
         completion: @escaping (EngineSigns?) -> Void
     ) {

@@ -43,8 +43,29 @@ public final class EngineProbe {
     private let client: EndpointClient
 
     /// `timeLimit` is the timeout of one probe.
-    public init(_ client: HTTPClient, timeLimit: Duration) {
+    public init(_ client: HTTPClient, timeLimit: Duration, apiKey: String? = nil) {
         self.client = EndpointClient(client, timeLimit: timeLimit)
+        self.client.apiKey = apiKey
+    }
+
+    /// Sends the probes of one kind. A prefill group is ready only when its `bootstrap` server knows all ranks too.
+    public func probe(
+        _ kind: ProbeKind, _ http: Endpoint, isRouter: Bool, bootstrap: Endpoint? = nil,
+        completion: @escaping (ProbeResult) -> Void
+    ) {
+        func ask(_ first: ProbeQuestion, then second: (ProbeQuestion, Endpoint)? = nil) {
+            probe(first, http) { result in
+                guard result == .answers, let second else { return completion(result) }
+                self.probe(second.0, second.1, completion: completion)
+            }
+        }
+        switch kind {
+        case .readiness where isRouter: ask(.router)
+        case .liveness where isRouter: ask(.routerLiveness, then: (.routerWorkers, http))
+        case .readiness: ask(.readiness, then: bootstrap.map { (.bootstrap, $0) })
+        case .liveness: ask(.liveness)
+        case .ping: ask(.ping)
+        }
     }
 
     /// Sends one probe.

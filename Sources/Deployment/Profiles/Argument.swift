@@ -37,7 +37,13 @@ public enum Flag {
     public static let tensor = ["--tp-size", "--tp", "--tensor-parallel-size"]
     public static let pipeline = ["--pp-size", "--pp", "--pipeline-parallel-size"]
     static let data = ["--attn-dp-size", "--dp-size", "--dp", "--data-parallel-size"]
-    static let context = ["--attn-cp-size", "--attention-context-parallel-size"]
+    public static let chunk = ["--chunked-prefill-size"]
+    public static let page = ["--page-size"]
+    public static let contextSwitch = [
+        "--enable-prefill-cp", "--enable-prefill-context-parallel",
+        "--enable-nsa-prefill-context-parallel", "--enable-dsa-prefill-context-parallel",
+    ]
+    public static let context = ["--attn-cp-size", "--attention-context-parallel-size"]
     static let moeDense = ["--moe-dense-tp-size", "--moe-dense-tp"]
 }
 

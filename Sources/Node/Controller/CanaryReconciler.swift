@@ -16,13 +16,6 @@ struct CanaryReconciler: Sendable {
     /// By revision. A profile needs long to tell them.
     private var shapes: [UInt64: PassShape] = [:]
 
-    /// Without `--chunked-prefill-size`, a pass may have the whole context.
-    private static let contextTokens = 200_000
-    private static let contextFlags = [
-        "--enable-prefill-cp", "--enable-prefill-context-parallel",
-        "--enable-nsa-prefill-context-parallel", "--enable-dsa-prefill-context-parallel",
-    ]
-
     mutating func reconcile(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
         guard let interval = cluster.timing.canaryInterval else { return self = Self() }
         let (state, reader) = (cluster.state, ReportReading(cluster: cluster))
@@ -104,18 +97,7 @@ struct CanaryReconciler: Sendable {
         if let known = shapes[instance.revision] { return known }
         let profile = state.deployment(ofRevision: instance.revision)?.profile
         let arguments = profile?.roles.first.flatMap { profile?.arguments(of: $0) } ?? []
-        let chunk = arguments.number(["--chunked-prefill-size"]) ?? 0
-        var shape = PassShape()
-        shape.chunkTokens = chunk > 0 ? chunk : Self.contextTokens
-        shape.pipelineStages = arguments.number(["--pp-size", "--pipeline-parallel-size"]) ?? 1
-        shape.pageTokens = arguments.number(["--page-size"]) ?? shape.pageTokens
-        // Without a size of its own, context parallelism takes at most all tensor ranks.
-        let splitsPrompts = arguments.named(Self.contextFlags) != nil
-        let tensorRanks =
-            splitsPrompts ? arguments.number(["--tp-size", "--tensor-parallel-size", "--tp"]) : nil
-        shape.contextRanks =
-            arguments.number(["--attn-cp-size", "--attention-context-parallel-size"]) ?? tensorRanks
-            ?? 1
+        let shape = PassShape(arguments)
         shapes[instance.revision] = shape
         return shape
     }

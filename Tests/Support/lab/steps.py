@@ -286,13 +286,16 @@ class Steps:
         """The next KV write of this prefill group fails."""
         self.service.engine.fail_one_write(self.service.group(group))
 
-    def swap_weights(self, group):
+    def swap_weights(self, group, suffix="-other"):
         """The running group reads other weights, so its answers are wrong."""
         status, text = ask(
             f"{self.service.group(group)['url']}/update_weights_from_disk",
-            {"model_path": f"{self.service.engine.weights}-other", "flush_cache": False}, headers={"Authorization": f"Bearer {ADMIN_KEY}"})
+            {"model_path": f"{self.service.engine.weights}{suffix}", "flush_cache": False}, headers={"Authorization": f"Bearer {ADMIN_KEY}"})
         if status != 200:
             raise LabError(f"{group} does not take other weights: {text}")
+
+    def restore_weights(self, group):
+        self.swap_weights(group, suffix="")
 
     # Faults of nodes and of the network
 

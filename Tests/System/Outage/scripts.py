@@ -12,11 +12,17 @@ from lab.engines import SGLANG
 from lab.service import PORT, Service, child_named
 from lab.steps import Steps
 
-# The tiny profile names no router. This one fits its mixed layouts.
-MIXED_ROUTER = {
-    "command": ["python3", "-m", "sglang_router.launch_router"], "host": "0.0.0.0", "port": PORT,
-    "arguments": {"--worker-urls": "{mixed_url}", "--host": "{router_host}", "--port": "{router_port}",
-                  "--policy": "round_robin", "--health-failure-threshold": 60, "--health-check-timeout-secs": 25}}
+# The tiny profile names no router.
+MIXED_WORKERS = {"--worker-urls": "{mixed_url}"}
+PAIRED_WORKERS = {"--pd-disaggregation": True, "--prefill": ["{prefill_url}", "{bootstrap_port}"],
+                  "--decode": "{decode_url}"}
+
+
+def tiny_router(workers):
+    return {
+        "command": ["python3", "-m", "sglang_router.launch_router"], "host": "0.0.0.0", "port": PORT,
+        "arguments": workers | {"--host": "{router_host}", "--port": "{router_port}", "--policy": "round_robin",
+                                "--health-failure-threshold": 60, "--health-check-timeout-secs": 25}}
 
 
 class ScriptService(Service):
@@ -31,8 +37,9 @@ class ScriptService(Service):
         if self.is_tiny:
             profile = json.loads((self.directory / "tiny.yaml").read_text())
             for role, changes in self.settings["overrides"].get("roles", {}).items():
-                profile["roles"][role]["arguments"] |= changes["arguments"]
-            return profile | {"router": MIXED_ROUTER}
+                for part, values in changes.items():
+                    profile["roles"][role][part] |= values
+            return profile | {"router": tiny_router(MIXED_WORKERS if "mixed" in profile["roles"] else PAIRED_WORKERS)}
         # The published router listens only on 127.0.0.1. Its health check has the defaults.
         router = {"host": "0.0.0.0", "arguments": {"--health-failure-threshold": 3, "--health-check-timeout-secs": 5}}
         return {"profile": "scripts", "extends": [self.settings["profile"]], "router": router}
@@ -63,9 +70,14 @@ class ScriptService(Service):
                 node.home / f"{group}.log", *node.inside(*self.wrapper, "bash", script, group),
                 env={name: str(value) for name, value in variables.items()}, start_new_session=True)
 
+    def group(self, name):
+        shards = [shard for shard in self._shards if shard["group"] == name]
+        flags = dict(zip(shards[0]["argv"], shards[0]["argv"][1:]))
+        return {"name": name, "url": f"http://{flags['--host']}:{flags['--port']}", "ranks": shards}
+
     def ready_groups(self):
-        masters = [dict(zip(shard["argv"], shard["argv"][1:])) for shard in self._shards if shard["node_rank"] == 0]
-        return sum(ask(f"http://{flags['--host']}:{flags['--port']}/health", timeout=2)[0] == 200 for flags in masters)
+        names = {shard["group"] for shard in self._shards}
+        return sum(ask(f"{self.group(name)['url']}/health", timeout=2)[0] == 200 for name in names)
 
     def wait_until_ready(self, seconds):
         groups = len({shard["group"] for shard in self._shards})

@@ -17,6 +17,7 @@ from lab import PROGRAM, ROOT, Cluster, Loopback, isolate, run, wait_for, write
 
 README, FIRST_HOUR = PAGES = ["README.md", "Deploy/Guide/first-hour.md"]
 INSTALL = "Tests/System/Install/test_install.py"
+WATCH = "Tests/System/Outage/test_watch.py"
 APPLY = "Tests/System/Install/test_apply.py"
 
 # The commands that need ssh, pip, systemd or SGLang, and the file that runs each. Here only their options are checked.
@@ -25,6 +26,9 @@ ELSEWHERE = {
     "Tests/run": ".ci/run",
     "pip install glm_agent-*_$(uname -m).whl": "Tests/System/Package/test_packages.py",
     "glm-agent init node-1 node-2 node-3 node-4 --model /data/glm-5.1-w4a8": APPLY,
+    "glm-agent watch http://127.0.0.1:6688": WATCH,
+    "glm-agent watch http://127.0.0.1:6688 --record health.jsonl": WATCH,
+    "glm-agent doctor agent.yaml": APPLY,
     "glm-agent uninstall": APPLY,
     "glm-agent upgrade glm_agent-NEW-*.whl": "Tests/System/Package/test_packages.py",
     "glm-agent weights --from node-1": INSTALL,

@@ -198,8 +198,7 @@ extension Rules {
     /// Whether another group of the role gets requests, has given a right answer, and nothing speaks against it.
     func hasSoundPeer(_ name: GroupName) -> Bool {
         state.workers.contains {
-            $0.name != name && $0.role == name.role && seen[$0].verdict.answers == .yes
-                && hasAnswered($0) && seen[$0].verdict.finding == nil
+            $0.name != name && $0.role == name.role && seen[$0].verdict.isHealthy && hasAnswered($0)
         }
     }
 

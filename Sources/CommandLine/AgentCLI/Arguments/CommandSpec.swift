@@ -89,7 +89,7 @@ struct CommandSpec: Sendable {
             case .success, .usage: true
             case .failure: canFail
             case .noAgent: options.contains(.socket)
-            case .timedOut: options.contains(.waitLimit)
+            case .timedOut where options.contains(.waitLimit): true
             default: ownExitCodes.contains(code)
             }
         }

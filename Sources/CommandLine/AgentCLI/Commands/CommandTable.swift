@@ -15,13 +15,14 @@ extension ArgumentParser {
                 .membersJoinToken, .membersRemove, .membersRevoke, .recover,
             ],
             "Set up": [
-                .initialize, .check, .weights, .upgrade, .uninstall, .run, .token, .haproxy,
+                .watch, .initialize, .check, .weights, .upgrade, .uninstall, .run, .token, .haproxy,
             ],
             "Test": [.rehearse, .drill, .bench, .notify],
             "About this program": [.help, .version, .manual, .completions],
         ],
         hidden: [
-            .names, .record, .relay, .checkEndpoint, .listedWeights, .untune, .shim, .shimStage,
+            .names, .record, .relay, .checkEndpoint, .examineNode, .listedWeights, .untune, .shim,
+            .shimStage,
             .imageInventory, .warmWeights, .rehearsalEngine,
         ],
         defaultCommand: "help")
@@ -277,14 +278,23 @@ extension CommandSpec {
             addresses, ports, the fabric, TLS switches, versions, health, the environment, the transfer store,
             limits, weights, settings, clocks and names. The preflight checks whether the installed
             SGLang accepts the planned commands and the model.
+            With FILE, the doctor logs in to the nodes with ssh, and installs nothing. If their cluster has
+            already launched an engine, it asks the agents about the deployment in force instead.
             It changes nothing. If it cannot find something out, it reports this as unknown.
             The exit code is 3 if there is an error. With --strict, it is also 3 if there is a warning or an
             unknown fact.
             """,
-        options: [.socket, .config, .local, .root, .model, .preflight, .strict, .json],
+        options: [.socket, .config, .local, .root, .model, .preflight, .strict, .ssh, .json],
+        positionals: [
+            PositionalSpec(
+                "FILE", optional: true, completion: .file,
+                "an agent.yaml whose nodes need no agent yet"),
+            .archives,
+        ],
         ownExitCodes: [.notReady],
         examples: [
             "glm-agent doctor": "check the cluster before a launch or after a failure",
+            "glm-agent doctor agent.yaml": "check the nodes before anything is installed",
             "glm-agent doctor --preflight": "also ask SGLang if the deployment turns that off",
             "glm-agent doctor --local --model /data/glm-5.1": "check a host without an agent",
         ])

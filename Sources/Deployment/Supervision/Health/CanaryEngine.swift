@@ -1,6 +1,6 @@
 // What the verdict knows about one engine: the facts from the agents, and the readings of the engine itself.
 
-import Profiles
+public import Profiles
 public import Base
 
 /// An engine or a router that has served, as the leader knows it.
@@ -45,7 +45,21 @@ public struct PassShape: Codable, Hashable, Sendable {
     /// The tokens in one page of the cache. The default is that of SGLang on NPUs.
     public var pageTokens = 128
 
+    /// Without `--chunked-prefill-size`, a pass may have the whole context.
+    private static let contextTokens = 200_000
+
     public init() {}
+
+    public init(_ arguments: [Argument]) {
+        let chunk = arguments.number(Flag.chunk) ?? 0
+        chunkTokens = chunk > 0 ? chunk : Self.contextTokens
+        pipelineStages = arguments.number(Flag.pipeline) ?? 1
+        pageTokens = arguments.number(Flag.page) ?? pageTokens
+        // Without a size of its own, context parallelism takes at most all tensor ranks.
+        let splitsPrompts = arguments.named(Flag.contextSwitch) != nil
+        let tensorRanks = splitsPrompts ? arguments.number(Flag.tensor) : nil
+        contextRanks = arguments.number(Flag.context) ?? tensorRanks ?? 1
+    }
 }
 
 /// An engine with its readings.

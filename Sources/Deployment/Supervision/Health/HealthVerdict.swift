@@ -26,6 +26,11 @@ public enum HealthVerdict: Hashable, Sendable {
         }
     }
 
+    /// Whether it answers, and no test speaks against it. It can then take the requests of an ejected peer.
+    public var isHealthy: Bool { if case .serving = self { true } else { false } }
+
+    var mustEnd: Bool { if case .failed = self { true } else { false } }
+
     public var steadyFor: Duration? { if case .serving(let time, _) = self { time } else { nil } }
 
     /// How long it has passed its tests. Nil unless the last one has passed.
@@ -51,9 +56,19 @@ extension GroupView {
     /// Whether the tests have failed for so long that waiting will not help. The weaker the evidence, the longer the wait.
     /// `awaitsNetwork`: whether a node that is silent, or has just returned, may explain the failures.
     public func mustEndForTests(_ timing: Timing, awaitsNetwork: Bool) -> Bool {
-        guard case .failing(let finding, let time, let proven) = health else { return false }
+        guard case .failing(let finding, let time, let proven) = health,
+            let wait = waitBeforeEnd(for: finding, timing, awaitsNetwork: awaitsNetwork)
+        else { return false }
+        return proven >= wait.lowerBound || time >= wait.upperBound
+    }
+
+    /// How long the tests may fail: from the time with a proof to the time without one. Nil if the group never ends.
+    func waitBeforeEnd(for finding: CanaryFinding, _ timing: Timing, awaitsNetwork: Bool)
+        -> ClosedRange<Duration>?
+    {
         if finding.isSlow {
-            return !takesTraffic && time >= max(timing.unresponsiveAfter, timing.settleAfter)
+            let limit = max(timing.unresponsiveAfter, timing.settleAfter)
+            return takesTraffic ? nil : limit...limit
         }
         var limit = timing.unresponsiveAfter
         if finding.symptom == .timeout || finding.evidence == .unreachable {
@@ -65,6 +80,6 @@ extension GroupView {
         }
         // TCP needs time after the return of a node.
         if awaitsNetwork { limit = max(limit, timing.patience(forLoad: load)) * 3 }
-        return proven >= limit || time >= max(limit, timing.patienceWithoutProof(forLoad: load))
+        return limit...max(limit, timing.patienceWithoutProof(forLoad: load))
     }
 }

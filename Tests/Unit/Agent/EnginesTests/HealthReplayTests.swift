@@ -52,6 +52,10 @@ import Testing
         #expect(outcome.hasWaited && outcome.blamed == [])
     }
 
+    @Test func `a recording of watch blames the same group as watch did`() throws {
+        #expect(try replay("watch").blamed == ["decode-0"])
+    }
+
     @Test(arguments: [
         ("frozen-detokenizer", "decode-0"), ("other-weights", "decode-0"),
         ("blocked-path", "prefill-0"),

@@ -1,0 +1,86 @@
+import Base
+import Supervision
+import Testing
+
+@Suite struct ServiceWatchTests {
+    /// One mixed engine that answers each request at once.
+    private struct Bench {
+        var watch = ServiceWatch(.init())
+        /// Nil is the right text.
+        var text: String?
+        var probe = ProbeResult.answers
+        private(set) var requests: Set<ServiceWatch.Request> = []
+        private var elapsed = Duration.seconds(1000)
+
+        var events: [WatchEvent.Kind] { watch.events.map(\.kind) }
+
+        mutating func run(seconds: Int) {
+            let server = WatchedServer(
+                GroupName("mixed-0"), at: Endpoint(host: "127.0.0.1", port: 8000))
+            for _ in 0..<seconds {
+                elapsed += .seconds(1)
+                let now = Instant.zero + elapsed
+                let wall = WallTime(millisecondsSinceEpoch: 0) + elapsed
+                for request in watch.step([server], at: now, wall: wall) {
+                    requests.insert(request)
+                    switch request {
+                    case .probe(let shard, _):
+                        watch.update(shard) { [probe] in $0.probed(probe, at: now, wall: wall) }
+                    case .test(let call):
+                        var answer = CanaryAnswer(to: call)
+                        answer.generator.reply = .answered(
+                            text ?? TestQuestion.all[call.question].prompt())
+                        _ = watch.answered(answer, at: now, wall: wall)
+                    }
+                }
+            }
+        }
+    }
+
+    @Test func `the restart is told at its forecast time, and a later recovery is told too`() throws
+    {
+        var bench = Bench()
+        bench.run(seconds: 20)
+        #expect(bench.watch.result == .right)
+        bench.text = "other words come"
+        bench.run(seconds: 30)
+        #expect(bench.events == [.failed])
+        let forecast = try #require(bench.watch.groups[0].forecast)
+        let expected = try #require(forecast.since) + forecast.wait.lowerBound
+        bench.run(seconds: 60)
+        bench.text = nil
+        bench.run(seconds: 10)
+        try #require(bench.events == [.failed, .wouldRestart, .recoveredWithoutRestart])
+        #expect(abs((bench.watch.events[1].time - expected).inSeconds) <= 3)
+    }
+
+    @Test func `a model that never gave the known answer is unverified, and would not restart`() {
+        var bench = Bench()
+        bench.text = "other words come"
+        bench.run(seconds: 600)
+        #expect(bench.watch.result == .unverified)
+        #expect(bench.events == [])
+    }
+
+    @Test func `a restart by somebody else is one failure, however long the load takes`() {
+        var bench = Bench()
+        bench.run(seconds: 20)
+        bench.probe = .refused
+        bench.run(seconds: 4000)
+        bench.probe = .answers
+        bench.run(seconds: 20)
+        #expect(bench.events == [.failed, .wouldRestart, .recovered])
+    }
+
+    @Test(arguments: [ProbeResult.answers, .refused, .failing("timed out")])
+    func `without tests no request generates`(probe: ProbeResult) {
+        var settings = ServiceWatch.Settings()
+        settings.sendsTests = false
+        var bench = Bench()
+        bench.watch = ServiceWatch(settings)
+        bench.probe = probe
+        bench.run(seconds: 100)
+        let others = bench.requests.filter { if case .probe(_, .ping) = $0 { false } else { true } }
+        #expect(others.isEmpty && !bench.requests.isEmpty)
+    }
+}
