@@ -43,11 +43,11 @@ func path(_ name: String, in room: String?, below top: String = "Sources") -> St
 func module(
     _ name: String, in room: String? = nil, _ dependencies: [Target.Dependency],
     tests: [Target.Dependency] = [], embedsFiles: Bool = false, testExclude: [String] = [],
-    settings: [SwiftSetting] = whole
+    settings: [SwiftSetting] = whole, folder: String? = nil
 ) -> [Target] {
     [
         .target(
-            name: name, dependencies: dependencies, path: path(name, in: room),
+            name: name, dependencies: dependencies, path: folder ?? path(name, in: room),
             swiftSettings: settings, plugins: embedsFiles ? ["EmbedFiles"] : []),
         .testTarget(
             name: "\(name)Tests", dependencies: [.target(name: name)] + dependencies + tests,
@@ -184,7 +184,7 @@ let simulation = module(
         "Base", "YAML", "Membership", "Consensus", "Diagnosis", "Supervision", "Profiles",
         "Planning", "ClusterState", "WireProtocol", "CBOR", "Node", "Ascend", "Doctor",
         "StateStore",
-    ], settings: optimized)
+    ], settings: optimized, folder: "Tests/Support/Simulation")
 let rehearsalEngine = module(
     "RehearsalEngine", in: "Laboratory", ["Base", "EventLoop", "HTTP", "CSystem", "Profiles"],
     settings: optimized)
@@ -228,7 +228,7 @@ let tests: [Target] = [
     // The simulator, which no node needs.
     .executableTarget(
         name: "glm-simulate", dependencies: ["Base", "EventLoop", "Profiles", "Simulation"],
-        path: path("glm-simulate", in: "Laboratory"), swiftSettings: strict),
+        path: "Tests/Support/glm-simulate", swiftSettings: strict),
     // A program that only writes, for tests that kill it.
     .executableTarget(
         name: "StorageTestHelper",

@@ -29,7 +29,7 @@ import Testing
     }
 
     @Test func `every target with its own code has tests`() {
-        let withoutTests: Set<String> = ["CSystem", "EmbedFiles", "glm-agent", "glm-simulate"]
+        let withoutTests: Set<String> = ["CSystem", "EmbedFiles", "glm-agent"]
         for target in SourceTree.targets {
             let isLibraryOfOthers = !SourceTree.text(of: "\(target.path)/module.modulemap").isEmpty
             if isLibraryOfOthers || withoutTests.contains(target.name) { continue }

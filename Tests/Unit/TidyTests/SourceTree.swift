@@ -64,7 +64,9 @@ enum SourceTree {
     static let swiftFiles: [SourceFile] = ["Sources", "Tests"].flatMap { files(below: $0) }
 
     static func swiftFiles(ofTargets targets: [String]) -> [SourceFile] {
-        swiftFiles.filter { file in file.target.map { targets.contains($0.name) } ?? false }
+        swiftFiles.filter { file in
+            targets.contains { $0 == file.target?.name || file.path.hasPrefix("Tests/Support/\($0)/") }
+        }
     }
 
     /// The names in a directory, sorted, without `.` and `..`; empty if there is no directory.
