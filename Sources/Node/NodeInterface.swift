@@ -132,9 +132,9 @@ public enum NodeAction: Sendable {
     case examine(Recipient, NodeQuestion)
     case answer(RequestID, PeerAnswer)
     case log(LogLevel, String)
-    /// An event of the ledger was committed. It is not new if this node already had it on disk at the start.
+    /// An event of the cluster was committed. It is not new if this node already had it on disk at the start.
     /// `isOwn` is true on at most one node, and only once. That node posts the event to the webhooks.
-    case ledger(LedgerEvent, isNew: Bool, isOwn: Bool)
+    case event(ClusterEvent, isNew: Bool, isOwn: Bool)
 }
 
 /// The address and the kind of a probe.

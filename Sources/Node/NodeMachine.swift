@@ -240,7 +240,7 @@ public struct NodeMachine: Sendable {
             badFrames[sender, default: 0] += 1
             return .routine
         }
-        switch senders.verdict(on: message, from: sender, consensus, directory, at: now) {
+        switch senders.decision(on: message, from: sender, consensus, directory, at: now) {
         case .accept: return receive(message, from: sender)
         case .hold: senders.hold(message, from: sender, at: now)
         case .ignore: break
@@ -426,7 +426,7 @@ public struct NodeMachine: Sendable {
         // The node is the authenticated sender, so no node can give an order in the name of another one.
         let node = if case .peer(let sender, _) = asker { sender } else { configuration.local }
         let requester = Requester(name: name?.printable.shortened(to: 100) ?? "nobody", node: node)
-        // The ledger records only agreed orders, so log every order here.
+        // The event list records only agreed orders, so log every order here.
         if request.isOrder { log(.info, "an order arrives from \(requester.name) on \(node)") }
         switch request {
         case .propose(let order): propose(order, for: asker, by: requester)
@@ -510,7 +510,7 @@ public struct NodeMachine: Sendable {
     private mutating func apply(_ entry: LogEntry) {
         let events = agreed.apply(entry)
         actions += (events ?? []).map {
-            .ledger($0, isNew: agreed.isNew(at: entry.index), isOwn: agreed.isOwn(entry))
+            .event($0, isNew: agreed.isNew(at: entry.index), isOwn: agreed.isOwn(entry))
         }
         perform(requests.committed(entry, hasEffect: events != nil))
         if agreed.index.value - consensus.snapshotIndex.value >= configuration.logLimit

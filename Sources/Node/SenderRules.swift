@@ -8,7 +8,7 @@ import WireProtocol
 
 /// Judges the messages of other nodes.
 struct SenderRules: Sendable {
-    enum Verdict: Equatable, Sendable {
+    enum Decision: Equatable, Sendable {
         case accept
         /// The message may be right, but nothing confirms it yet.
         case hold
@@ -47,10 +47,10 @@ struct SenderRules: Sendable {
         startedAt = now
     }
 
-    func verdict(
+    func decision(
         on message: WireMessage, from sender: NodeID, _ consensus: Raft, _ directory: Directory,
         at now: Instant
-    ) -> Verdict {
+    ) -> Decision {
         let isRemoved = !directory.nodes.contacts.contains(sender)
         // A node that has just parted this node from its leader must gain nothing from that.
         var believesAnybody: Bool {
@@ -87,7 +87,7 @@ struct SenderRules: Sendable {
         }
     }
 
-    private func speaks(_ sender: NodeID, of node: NodeID) -> Verdict {
+    private func speaks(_ sender: NodeID, of node: NodeID) -> Decision {
         sender == node ? .accept : .drop(.reportsForAnother)
     }
 
@@ -128,7 +128,7 @@ struct SenderRules: Sendable {
     ) -> (confirmed: [Held], refuted: [Held]) {
         var (confirmed, refuted, waiting): ([Held], [Held], [Held]) = ([], [], [])
         for item in held {
-            switch verdict(on: item.message, from: item.sender, consensus, directory, at: now) {
+            switch decision(on: item.message, from: item.sender, consensus, directory, at: now) {
             case .accept: confirmed.append(item)
             case .hold where consensus.leader != nil && now - item.since >= Self.timeout:
                 refuted.append(item)

@@ -105,7 +105,7 @@ struct ServiceJudge: NodePart {
         var last = restarts(of: group).first
         switch last?.reason {
         case .storeLost(let other, _), .jointRestart(let other, _):
-            last = state.restartLedger.last(of: other)
+            last = state.restartHistory.last(of: other)
         default: break
         }
         if last?.kind == .failure {
@@ -145,7 +145,7 @@ struct ServiceJudge: NodePart {
     /// The ends of a group since it last served, newest first. Those of an earlier deployment explain nothing.
     private func restarts(of group: GroupName) -> [RestartRecord] {
         guard let revision = state.revisions.last else { return [] }
-        return state.restartLedger.sinceServed(group).filter { $0.detectedAt >= revision.time }
+        return state.restartHistory.sinceServed(group).filter { $0.detectedAt >= revision.time }
     }
 
     private func absences(in instance: Instance?) -> [Instant] {

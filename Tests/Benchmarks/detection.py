@@ -227,11 +227,11 @@ def report(results, systems, options):
             by_system = results.samples.get((count, case), {})
             cells = "".join(f"{cell(by_system.get(name)):>28}" for name in names)
             own = by_system.get(Ours.name)
-            verdict = "none" if COUNTED in case else f"< {bar:g} s"
+            outcome = "none" if COUNTED in case else f"< {bar:g} s"
             if Ours.name in names and (not own or max(own) >= bar):
-                verdict += " MISSED" if own else " MISSED, as it was not measured"
+                outcome += " MISSED" if own else " MISSED, as it was not measured"
                 kept = False
-            print(f"{count:5}  {case:44}{cells}  {verdict}")
+            print(f"{count:5}  {case:44}{cells}  {outcome}")
     return kept
 
 

@@ -223,7 +223,7 @@ public final class Agent {
             }
         case .answer(let id, let answer): driver.answer(id, with: answer)
         case .log(let level, let text): log(level, text)
-        case .ledger(let event, let isNew, let isOwn): publish(event, isNew: isNew, isOwn: isOwn)
+        case .event(let event, let isNew, let isOwn): publish(event, isNew: isNew, isOwn: isOwn)
         }
     }
 
@@ -235,10 +235,10 @@ public final class Agent {
         }
     }
 
-    private func publish(_ event: LedgerEvent, isNew: Bool, isOwn: Bool) {
+    private func publish(_ event: ClusterEvent, isNew: Bool, isOwn: Bool) {
         // A message leaves the cluster, and the agent does not know who reads it.
         if isOwn { notifier?.post(Notice(EventDocument(event.withoutEngineText))) }
-        control.ledgerGrew()
+        control.eventsGrew()
         firewall.update()
         loads.update()
         guard isNew else { return }

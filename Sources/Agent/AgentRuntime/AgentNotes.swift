@@ -26,8 +26,8 @@ final class AgentNotes {
     private var all: [NodeNote] { Subject.allCases.flatMap { notes[$0] ?? [] } }
 
     /// The problems that prevent this agent from working. The doctor reports them too.
-    var troubles: [AgentTrouble] {
-        all.compactMap { if case .trouble(let trouble) = $0 { trouble } else { nil } }
+    var problems: [AgentProblem] {
+        all.compactMap { if case .trouble(let problem) = $0 { problem } else { nil } }
     }
 
     /// Replaces the notes on that subject. `logs` is false if the caller logs them itself.

@@ -41,8 +41,8 @@ final class ControlListeners {
         servers = []
     }
 
-    func ledgerGrew() {
-        for server in servers { server.ledgerGrew() }
+    func eventsGrew() {
+        for server in servers { server.eventsGrew() }
     }
 
     /// Opens the control socket again if its file was removed. Clients find the agent only through that file.
@@ -57,10 +57,10 @@ final class ControlListeners {
                 .warning,
                 "\(configuration.controlSocket) was removed; the agent listens there again")
         } catch {
-            let trouble = AgentTrouble(
+            let problem = AgentProblem(
                 "the control socket was removed, and the agent cannot create it again: \(error.problem)",
                 remedy: error.remedy ?? "")
-            notes.set(.socket, [.trouble(trouble)])
+            notes.set(.socket, [.trouble(problem)])
         }
     }
 

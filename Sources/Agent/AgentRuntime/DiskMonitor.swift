@@ -55,12 +55,12 @@ final class DiskMonitor {
     func check(onFailure: @escaping (AgentError) -> Void) {
         store.checkDirectory { [notes] finding in
             switch finding {
-            case .sound: notes.set(.directory, [])
+            case .intact: notes.set(.directory, [])
             case .refusesWrites(let error):
-                let trouble = AgentTrouble(
+                let problem = AgentProblem(
                     "the agent cannot write its state directory, and will end when it must write (\(error))",
                     remedy: StorageError.remedy(of: error))
-                notes.set(.directory, [.trouble(trouble)])
+                notes.set(.directory, [.trouble(problem)])
             case .failed(let error): onFailure(AgentError(error))
             }
         }

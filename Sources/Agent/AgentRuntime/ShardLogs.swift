@@ -30,7 +30,7 @@ final class ShardLogs {
                 } ?? []
             driver.give(.logFound(shard, account.findings + account.hostFacts + phase))
             if let progress = account.progress { driver.give(.shard(shard, .progressed(progress))) }
-        }, onTrouble: { [weak self] in self?.note(of: $0, error: $1) })
+        }, onProblem: { [weak self] in self?.note(of: $0, error: $1) })
 
     init(_ driver: NodeDriver, stateDirectory: String, notes: AgentNotes) {
         self.driver = driver

@@ -74,12 +74,12 @@ public struct WhyAnswer: Codable, Sendable {
 
 }
 
-/// An event of the ledger with its sentence.
+/// An event of the cluster with its sentence.
 public struct EventDocument: JSONInlined, Hashable, Sendable {
     public let sequence: UInt64
     /// By the clock of the leader that proposed it.
     public let time: WallTime
-    public let kind: LedgerEvent.Kind
+    public let kind: ClusterEvent.Kind
     public let node: NodeID?
     public let group: GroupName?
     public let generation: Generation?
@@ -91,7 +91,7 @@ public struct EventDocument: JSONInlined, Hashable, Sendable {
 }
 
 extension EventDocument {
-    public init(_ event: LedgerEvent) {
+    public init(_ event: ClusterEvent) {
         self.init(
             sequence: event.sequence, time: event.time, kind: event.kind, node: event.node,
             group: event.group, generation: event.generation, text: event.text,

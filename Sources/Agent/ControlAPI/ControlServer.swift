@@ -67,7 +67,7 @@ public final class ControlServer {
     }
 
     /// Sends newly committed events to all clients that follow them.
-    public func ledgerGrew() {
+    public func eventsGrew() {
         followers.removeAll { $0.stream.isClosed }
         for index in followers.indices { followers[index].send(source.state) }
     }
@@ -204,7 +204,7 @@ public final class ControlServer {
     }
 
     private func restarts(_ exchange: Exchange) {
-        exchange.answer(RestartsAnswer(source.state(for: exchange.role).restartLedger))
+        exchange.answer(RestartsAnswer(source.state(for: exchange.role).restartHistory))
     }
 
     private func metrics(_ exchange: Exchange) {
@@ -344,7 +344,7 @@ private struct EventFollower {
     var after: UInt64
 
     mutating func send(_ state: ReplicatedState) {
-        for event in state.ledger where event.sequence > after {
+        for event in state.events where event.sequence > after {
             after = event.sequence
             let shown = role.seesEngineText ? event : event.withoutEngineText
             stream.write(EventLine(shown).json.compact + "\n")

@@ -98,7 +98,7 @@ extension ReplicatedState {
 }
 
 extension EventLine {
-    init(_ event: LedgerEvent) {
+    init(_ event: ClusterEvent) {
         let restart: RestartRecord? =
             if case .ready(_, _, _, let restart) = event.content { restart } else { nil }
         self.init(event: EventDocument(event), restart: restart.map(RestartSummary.init))
@@ -106,9 +106,9 @@ extension EventLine {
 }
 
 extension RestartsAnswer {
-    init(_ ledger: RestartLedger) {
+    init(_ history: RestartHistory) {
         self.init(
-            restarts: ledger.records.map(RestartSummary.init),
-            groups: ledger.tallies.map { Group(group: $0.group, repairs: RepairSummary($0)) })
+            restarts: history.records.map(RestartSummary.init),
+            groups: history.tallies.map { Group(group: $0.group, repairs: RepairSummary($0)) })
     }
 }

@@ -119,7 +119,7 @@ struct Metrics {
             }
         }
         func one(_ value: Double?) -> [Sample] { value.map { [Sample("", [], $0)] } ?? [] }
-        let tally = { (group: Group) in state.restartLedger.tally(of: GroupName(group.name)) }
+        let tally = { (group: Group) in state.restartHistory.tally(of: GroupName(group.name)) }
         add("state", "gauge", "The state of each group and of the router.") { group in
             GroupCondition.allCases.map {
                 Sample("", [("state", $0.rawValue)], group.state == $0 ? 1 : 0)
@@ -146,7 +146,7 @@ struct Metrics {
             one(tally($0).meanTimeToRepair?.inSeconds)
         }
         add("last_restart_seconds", "gauge", "The parts of the last restart.") { group in
-            let last = state.restartLedger.last(of: GroupName(group.name))
+            let last = state.restartHistory.last(of: GroupName(group.name))
             return RestartRecord.Part.allCases.compactMap { part in
                 last?.duration(of: part).map { Sample("", [("part", part.rawValue)], $0.inSeconds) }
             }

@@ -17,7 +17,7 @@ public struct ProblemsAnswer: Codable, Sendable {
     init(_ status: ClusterStatus, distrust: [String] = [], revoked: [NodeID] = []) {
         // A refused node looks like one that is stopped or cut off, so this comes first.
         var all = distrust.map { words in
-            let node = revoked.first { Credential.Objection.revoked.text(about: $0) == words }
+            let node = revoked.first { Credential.Refusal.revoked.text(about: $0) == words }
             guard let node, node.name != status.node else {
                 return Problem(severity: .error, title: "A node is refused", sentences: [words])
             }

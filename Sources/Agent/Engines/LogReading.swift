@@ -78,7 +78,7 @@ struct LogReading: Sendable {
     private static let failuresUntilReport = 3
 
     /// What cannot be read, for the operator; nil if everything can.
-    var trouble: String? {
+    var problem: String? {
         failures >= Self.failuresUntilReport ? failure : plogAccount.failure
     }
 

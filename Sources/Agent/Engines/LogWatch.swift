@@ -14,20 +14,20 @@ public final class LogWatch {
     private let loop: Loop
     private let stateDirectory: String
     private let onChange: (ShardID, LogAccount) -> Void
-    private let onTrouble: (ShardID, String?) -> Void
+    private let onProblem: (ShardID, String?) -> Void
     private let queue: FileQueue
     private var followed: [ShardID: FollowedLog] = [:]
 
-    /// `onChange` gets all findings of a log when there is a new one. `onTrouble` gets the reason when a shard's logs
+    /// `onChange` gets all findings of a log when there is a new one. `onProblem` gets the reason when a shard's logs
     /// cannot be read, and nil when they can be read again.
     public init(
         _ loop: Loop, stateDirectory: String, onChange: @escaping (ShardID, LogAccount) -> Void,
-        onTrouble: @escaping (ShardID, String?) -> Void = { _, _ in }
+        onProblem: @escaping (ShardID, String?) -> Void = { _, _ in }
     ) {
         self.loop = loop
         self.stateDirectory = stateDirectory
         self.onChange = onChange
-        self.onTrouble = onTrouble
+        self.onProblem = onProblem
         queue = FileQueue(loop)
     }
 
@@ -98,18 +98,18 @@ public final class LogWatch {
             then: { [weak self] after in
                 guard let self else { return }
                 if after.account != reading.account { onChange(shard, after.account) }
-                if after.trouble != reading.trouble { onTrouble(shard, after.trouble) }
+                if after.problem != reading.problem { onProblem(shard, after.problem) }
             })
     }
 
     private func polled(_ shard: ShardID, _ log: FollowedLog, _ reading: LogReading) {
         let isNew = reading.account != log.reading?.account ?? LogAccount()
-        let isTroubleNew = reading.trouble != log.reading?.trouble
+        let isProblemNew = reading.problem != log.reading?.problem
         log.reading = reading
         log.interval = isNew ? Self.shortest : min(log.interval * 2, Self.longest)
         log.timer?.arm(after: log.interval)
         if isNew { onChange(shard, reading.account) }
-        if isTroubleNew { onTrouble(shard, reading.trouble) }
+        if isProblemNew { onProblem(shard, reading.problem) }
     }
 }
 

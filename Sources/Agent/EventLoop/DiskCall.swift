@@ -26,7 +26,7 @@ package enum DiskCall: Hashable, Sendable {
 }
 
 /// What a test decides about a call.
-package enum DiskVerdict: Hashable, Sendable {
+package enum DiskOutcome: Hashable, Sendable {
     case passes
     /// The call fails with that `errno` and changes nothing.
     case fails(Int32)
@@ -36,7 +36,7 @@ package enum DiskVerdict: Hashable, Sendable {
 
 /// The hook for tests. Each test guards the files below its own directory.
 package enum DiskGate {
-    package typealias Guard = @Sendable (DiskCall) -> DiskVerdict
+    package typealias Guard = @Sendable (DiskCall) -> DiskOutcome
 
     private static let isGuarded = Atomic<Bool>(false)
     private static let guards = Mutex<[String: Guard]>([:])
@@ -50,7 +50,7 @@ package enum DiskGate {
         }
     }
 
-    static func verdict(on call: DiskCall) -> DiskVerdict {
+    static func outcome(of call: DiskCall) -> DiskOutcome {
         guard isGuarded.load(ordering: .acquiring) else { return .passes }
         let watch = guards.withLock { guards in
             guards.first { call.path == $0.key || call.path.hasPrefix($0.key + "/") }?.value
@@ -60,7 +60,7 @@ package enum DiskGate {
 
     /// - Throws: the error with which the call must fail.
     static func pass(_ call: DiskCall, _ operation: String) throws(UVError) {
-        guard case .fails(let errno) = verdict(on: call) else { return }
+        guard case .fails(let errno) = outcome(of: call) else { return }
         throw UVError(errno: errno, operation: operation, subject: call.path)
     }
 }

@@ -76,7 +76,7 @@ public final class Loop {
 
     public static var now: Instant { Instant(nanoseconds: Int64(uv_hrtime())) }
 
-    /// The wall clock. Use it only in output for people and in ledgers.
+    /// The wall clock. Use it only in output for people and in records.
     public var wallTime: WallTime { Self.wallTime }
 
     public static var wallTime: WallTime {

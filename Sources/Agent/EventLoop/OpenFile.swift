@@ -40,7 +40,7 @@ public final class OpenFile: Sendable {
     /// Writes all bytes; at the end of the file if it was opened to append.
     /// - Throws: for example ENOSPC. Some of the bytes may have been written then.
     public func write(_ bytes: [UInt8]) throws(UVError) {
-        switch DiskGate.verdict(on: .write(path, bytes)) {
+        switch DiskGate.outcome(of: .write(path, bytes)) {
         case .passes: try writeAll(bytes)
         case .fails(let errno):
             throw UVError(errno: errno, operation: "write to", subject: path)

@@ -248,7 +248,7 @@ extension DurableStore {
                     if case .failure(let error) = $0 {
                         completion(.refusesWrites(error))
                     } else {
-                        completion(.sound)
+                        completion(.intact)
                     }
                 })
         }
@@ -299,7 +299,7 @@ extension DurableStore {
 /// The result of a check of the state directory.
 public enum DirectoryFinding: Hashable, Sendable {
     /// The directory exists and is writable.
-    case sound
+    case intact
     /// The next write will fail.
     case refusesWrites(UVError)
     /// The directory could not be written again. The store has failed, as after any failed write.

@@ -76,13 +76,13 @@ final class PeerLink {
         switch event {
         case .hello(let hello):
             dial = nil
-            if let objection = stream.objection {
+            if let refusal = stream.refusal {
                 stream.close()
-                return dialFailed(.untrusted(because: objection))
+                return dialFailed(.untrusted(because: refusal))
             }
-            if let objection = objection(to: hello) {
+            if let refusal = refusal(to: hello) {
                 stream.close()
-                return dialFailed(.lost(because: objection))
+                return dialFailed(.lost(because: refusal))
             }
             if let refusal = hello.refusal {
                 stream.close()
@@ -99,7 +99,7 @@ final class PeerLink {
     }
 
     /// Why the agent at the peer's address is not the peer.
-    private func objection(to hello: Hello) -> String? {
+    private func refusal(to hello: Hello) -> String? {
         if hello.version != Hello.currentVersion {
             "it uses version \(hello.version) of the protocol, not \(Hello.currentVersion)"
         } else if hello.cluster != local.configuration.cluster {
@@ -255,10 +255,10 @@ final class PeerLink {
 
     /// Closes the stream if the credential of the peer no longer admits it.
     func checkCredential() {
-        for stream in retiring.values where stream.objection != nil { stream.close() }
+        for stream in retiring.values where stream.refusal != nil { stream.close() }
         retiring = retiring.filter { $0.value.state != .ended }
-        guard let current, let objection = current.objection else { return }
-        replace(current, because: .untrusted(because: objection))
+        guard let current, let refusal = current.refusal else { return }
+        replace(current, because: .untrusted(because: refusal))
         dialLater()
     }
 

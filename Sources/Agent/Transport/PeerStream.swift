@@ -89,9 +89,9 @@ final class PeerStream {
     var peerKey: NodeKey? { session.peer?.key }
 
     /// Why the peer may not speak as the node in its hello. Nil if it may.
-    var objection: String? {
+    var refusal: String? {
         guard let remote else { return "it has sent no hello" }
-        return objection(as: remote.node, knows: peerKnows)
+        return refusal(as: remote.node, knows: peerKnows)
     }
 
     /// Whether the peer has a key or a secret that this agent knows. Only such a peer learns why it is refused.
@@ -101,14 +101,14 @@ final class PeerStream {
             || secrets(for: node).contains(where: peerKnows)
     }
 
-    private func objection(as node: NodeID, knows: ([UInt8]) -> Bool) -> String? {
+    private func refusal(as node: NodeID, knows: ([UInt8]) -> Bool) -> String? {
         guard let peer = session.peer else { return "it has shown no certificate" }
         guard peer.node == node else {
             return
                 "\(address.host) has the certificate of \(peer.node), not of \(node); correct the node list"
         }
         let secrets = secrets(for: node)
-        return local.credentials[node, default: Credential()].objection(
+        return local.credentials[node, default: Credential()].refusal(
             to: peer.key, knowsSecret: knows(secrets[0]),
             knowsToken: secrets.dropFirst().contains(where: knows), at: loop.wallTime
         )?.text(about: node)
@@ -207,8 +207,8 @@ final class PeerStream {
 
     private func receive(_ ciphertext: [UInt8]) {
         var plaintext: [UInt8] = []
-        let isSound = proceed { () throws(PlainError) in plaintext = try session.open(ciphertext) }
-        guard isSound, state != .ended else { return }
+        let isIntact = proceed { () throws(PlainError) in plaintext = try session.open(ciphertext) }
+        guard isIntact, state != .ended else { return }
         lastHeard = loop.now
         decoder.append(plaintext)
         deliverFrames()
@@ -233,8 +233,8 @@ final class PeerStream {
             state = .awaitingHello
             guard let ownHello else { return true }
             // Send no hello to a peer that would be refused even with the right secret. The hello contains the proofs.
-            if let objection = objection(as: ownHello.target, knows: { _ in true }) {
-                end(.untrusted(because: objection))
+            if let refusal = refusal(as: ownHello.target, knows: { _ in true }) {
+                end(.untrusted(because: refusal))
                 return false
             }
             transmit(ownHello)

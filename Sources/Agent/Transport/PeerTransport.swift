@@ -183,8 +183,8 @@ public final class PeerTransport {
     private func handle(_ event: PeerStreamEvent, ofArrival stream: PeerStream) {
         switch event {
         case .hello(let hello):
-            if let objection = stream.objection ?? objection(to: hello, from: stream.address.host) {
-                return reject(stream, objection, answering: stream.isRecognised ? hello : nil)
+            if let refusal = stream.refusal ?? refusal(to: hello, from: stream.address.host) {
+                return reject(stream, refusal, answering: stream.isRecognised ? hello : nil)
             }
             halfOpen.removeAll { $0 === stream }
             links[hello.node]?.offer(stream, hello)
@@ -206,7 +206,7 @@ public final class PeerTransport {
     }
 
     /// Why a peer with the right key or secret must be refused; nil if it may connect.
-    private func objection(to hello: Hello, from host: String) -> String? {
+    private func refusal(to hello: Hello, from host: String) -> String? {
         guard hello.version == Hello.currentVersion else {
             return "node \(hello.node) uses version \(hello.version) of the protocol, not "
                 + "\(Hello.currentVersion)"

@@ -66,7 +66,7 @@ public enum Diagnoser {
             otherFindings: otherFindings(of: first, among: relevant), context: context)
     }
 
-    /// A rank that serves on reports one trouble in many ways. The entry that stands first in the table is the most
+    /// A rank that serves on reports one problem in many ways. The entry that stands first in the table is the most
     /// special one, even if its line came later.
     private static func narrowed(_ first: RankFinding, among findings: [RankFinding]) -> RankFinding
     {

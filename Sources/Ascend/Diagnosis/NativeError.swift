@@ -55,7 +55,7 @@ struct NativeError {
 struct NativeErrors: Hashable, Sendable {
     /// A library returns its error to Python within this time, in seconds.
     private static let returnTime = 10
-    /// A trouble is over after this time without an error, in seconds.
+    /// A problem is over after this time without an error, in seconds.
     private static let quietTime = 60
     private static let day = 86_400
 

@@ -217,16 +217,16 @@ public struct Recogniser: Hashable, Sendable {
         if let index = stored.lastIndex(where: new.repeats) {
             let old = stored[index]
             // The engine may die of an error that it has survived before.
-            let isNewTrouble = survival.covers(old) && !survival.covers(new)
+            let isNewProblem = survival.covers(old) && !survival.covers(new)
             // HCCL reports one failure in about a dozen lines. The first line and the lines that blame a rank are enough.
             if new.time.earliest.subtractingClamped(old.time.earliest) < Self.repeatTime,
-                old.accused != nil || new.accused == nil, !isNewTrouble
+                old.accused != nil || new.accused == nil, !isNewProblem
             {
                 stored[index].context.add(new, to: old.line)
                 return stored[index].count += 1
             }
             new.count = old.count + 1
-            if new.role == .hint || isNewTrouble { stored.remove(at: index) }
+            if new.role == .hint || isNewProblem { stored.remove(at: index) }
         }
         stored.append(new)
         let hints = stored.indices.filter { stored[$0].role == .hint }

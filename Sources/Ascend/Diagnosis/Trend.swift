@@ -1,4 +1,4 @@
-// Trouble without a word of error. SGLang logs the sizes of its queues with its batches, and a state of these numbers
+// Problems without a word of error. SGLang logs the sizes of its queues with its batches, and a state of these numbers
 // that lasts shows a fault. faults.yaml has the states.
 
 import Base

@@ -346,7 +346,7 @@ bus-error:
         probably a mapped file of the weights could not be read, because its storage failed or the file is cut short. A
         full /dev/shm gives the same signal
       remedy: >-
-        look in dmesg for errors of the disk or of NFS, and check the files (`glm-agent doctor`). If both are sound, run
+        look in dmesg for errors of the disk or of NFS, and check the files (`glm-agent doctor`). If both are intact, run
         df -h /dev/shm where the engine runs
 
 space:
@@ -1762,7 +1762,7 @@ not-a-number:
   guess: true
   meaning: the weights are damaged or do not fit --quantization, a kernel has a fault, or a die is faulty. Answers are wrong
   remedy: >-
-    check the weights and the dies (`glm-agent doctor`). If they are sound, try without graphs or speculative decoding
+    check the weights and the dies (`glm-agent doctor`). If they are intact, try without graphs or speculative decoding
   finds: |
     NaN in the logits
     NaN detected

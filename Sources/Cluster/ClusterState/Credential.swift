@@ -61,16 +61,16 @@ public struct Credential: Hashable, Sendable {
     }
 
     /// Why an agent may not speak as a node.
-    public enum Objection: Hashable, Sendable {
+    public enum Refusal: Hashable, Sendable {
         case revoked, revokedKey, otherKey, expiredToken, unknownToken, unknownSecret
     }
 
     /// Why an agent with that key may not speak as this node. Nil if it may.
     ///
     /// The two flags say what the agent has proved.
-    public func objection(
+    public func refusal(
         to key: NodeKey, knowsSecret: Bool, knowsToken: Bool, at now: WallTime
-    ) -> Objection? {
+    ) -> Refusal? {
         if key == self.key {
             return !isRevoked ? nil : token?.isUsed == false ? .revokedKey : .revoked
         }
@@ -88,7 +88,7 @@ public struct Credential: Hashable, Sendable {
     }
 }
 
-extension Credential.Objection {
+extension Credential.Refusal {
     /// The reason and the remedy, for the operator.
     public func text(about node: NodeID) -> String {
         let remedy = "`glm-agent members join-token \(node)`"

@@ -71,7 +71,7 @@ extension ReplicatedState {
         let hadRequests =
             old.takesTraffic || old.isEjected
             || old.isAdmitted && cause.diagnosis?.context.phase == .ready
-        // The failed start of a revision that was replaced or undone says nothing about the next one.
+        // The failed start of a revision that was replaced or rolled back says nothing about the next one.
         guard hadRequests || old.revision == revision else { return }
         let failure = FailureSeries.Failure(cause, on: old.nodes, isStart: !hadRequests, at: time)
         changeSeries(of: old.name, at: time) { $0.add(failure, isEngine: old.role.isEngine) }
@@ -103,7 +103,7 @@ extension ReplicatedState {
             $0.lastFailure?.amendments += 1
         }
         changeSeries(of: group, at: stamp.time) { $0.replace(failure.cause, by: cause) }
-        restartLedger.diagnosed(group, failure.generation, diagnosis)
+        restartHistory.diagnosed(group, failure.generation, diagnosis)
         note(stamp, .diagnosed(group, failure.generation, diagnosis))
     }
 

@@ -39,7 +39,7 @@ extension ReplicatedState {
             $0.needsTest = needsTest
             $0.restarts += isRestart ? 1 : 0
         }
-        restartLedger.launched(
+        restartHistory.launched(
             group.name, id.generation, epoch: epoch, stoppedAt: stoppedAt, at: stamp.time)
         note(stamp, .launched(group.name, id.generation, after: record.lastEnd))
     }
@@ -104,8 +104,8 @@ extension ReplicatedState {
             if !needsTest { $0.series.noteService() }
         }
         pairServes(new)
-        restartLedger.serves(id.group, id.generation, at: stamp.time)
-        let restart = restartLedger.record(of: id.group, launched: id.generation)
+        restartHistory.serves(id.group, id.generation, at: stamp.time)
+        let restart = restartHistory.record(of: id.group, launched: id.generation)
         note(stamp, .ready(id.group, id.generation, load: load, restart: restart))
     }
 
@@ -161,7 +161,7 @@ extension ReplicatedState {
             $0.revive()
             ($0.generation, $0.lastEnd, $0.needsTest) = (old.generation, nil, false)
         }
-        restartLedger.withdraw(old.name, since: old.generation)
+        restartHistory.withdraw(old.name, since: old.generation)
         note(stamp, .reinstated(old.id))
     }
 
@@ -202,13 +202,13 @@ extension ReplicatedState {
         // Clients notice the failure of a retired instance too, so it counts as that of its group.
         if old.isCurrent || old.takesTraffic {
             noteLoss(of: old, cause.reason, at: stamp.time)
-            if !cause.reason.leavesEngineSound {
+            if !cause.reason.leavesEngineHealthy {
                 update(id.group) {
                     $0.lastFailure = GroupFailure(of: id.generation, cause, at: stamp.time)
                 }
             }
         }
-        // The ledger has many events, so each keeps only a few lines of the log.
+        // The state has many events, so each keeps only a few lines of the log.
         var short = cause
         short.logTail = cause.quotedLog
         note(stamp, .ended(id.group, id.generation, short))
@@ -227,8 +227,8 @@ extension ReplicatedState {
             number: nextSequence, group: old.name, ended: old.generation, epoch: epoch,
             reason: cause.reason, failure: cause.diagnosis?.kind, die: cause.diagnosis?.die,
             isOrdered: cause.kind == .byOperator || cause.kind == .planChanged && isOrderedChange,
-            leader: restartLedger.leader, failedAt: failedAt, detectedAt: stamp.time)
-        restartLedger.ended(restart, hasServed: old.servesSince != nil)
+            leader: restartHistory.leader, failedAt: failedAt, detectedAt: stamp.time)
+        restartHistory.ended(restart, hasServed: old.servesSince != nil)
     }
 
     /// Counts the end of an engine against the node whose loss caused it.

@@ -50,7 +50,7 @@ public struct Strategy: Codable, Hashable, Sendable {
     }
 }
 
-/// An order that the ledger records, although it changes no agreed state.
+/// An order that the event list records, although it changes no agreed state.
 public enum RecordedOrder: Codable, Hashable, Sendable {
     case lead(NodeID)
     /// The fault and its target, by their names on the command line.
@@ -119,7 +119,7 @@ extension ReplicatedState {
 
     private mutating func setWanted(_ group: GroupName?, _ isWanted: Bool, _ stamp: Stamp) {
         if group == nil { self.isWanted = isWanted }
-        restartLedger.ordered(group)
+        restartHistory.ordered(group)
         // A start of the whole deployment also cancels the stops of single groups.
         for name in group.map({ [$0] }) ?? (isWanted ? groups.map(\.name) : []) {
             update(name) {
@@ -139,7 +139,7 @@ extension ReplicatedState {
                 end(old.id, EndCause(.restarted), stamp)
             }
         }
-        restartLedger.ordered(group)
+        restartHistory.ordered(group)
         update(group) {
             $0.revive()
             $0.isStoppedByOperator = false

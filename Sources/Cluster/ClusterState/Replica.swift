@@ -88,7 +88,7 @@ private struct Table: Sendable {
         row("pause", \.pause),
         row("fallback", \.fallback) { counterError(UInt64(truncatingIfNeeded: $0.failedReturns)) },
         row("term", \.electedTerm),
-        row("leader", \.restartLedger.leader),
+        row("leader", \.restartHistory.leader),
         row("present", \.present),
         row("unasked", \.unasked),
         row("service", \.service),
@@ -102,9 +102,9 @@ private struct Table: Sendable {
             "instance", \.instances, key: { "\($0.name) \($0.generation.value.key)" },
             check: { $0.validationError }),
         list("taint", \.taints, key: { $0.key }),
-        list("event", \.ledger, key: { $0.sequence.key }),
-        list("restart", \.restartLedger.records, key: { $0.number.key }),
-        list("tally", \.restartLedger.tallies, key: { $0.group.name }),
+        list("event", \.events, key: { $0.sequence.key }),
+        list("restart", \.restartHistory.records, key: { $0.number.key }),
+        list("tally", \.restartHistory.tallies, key: { $0.group.name }),
     ]
 
     /// A single value. Without its row, it is that of the first state.

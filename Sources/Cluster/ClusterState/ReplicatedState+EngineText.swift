@@ -10,8 +10,8 @@ extension ReplicatedState {
         var state = self
         state.groups = groups.map(\.withoutEngineText)
         state.instances = instances.map(\.withoutEngineText)
-        state.ledger = ledger.map(\.withoutEngineText)
-        state.restartLedger.records = restartLedger.records.map(\.withoutEngineText)
+        state.events = events.map(\.withoutEngineText)
+        state.restartHistory.records = restartHistory.records.map(\.withoutEngineText)
         state.revisions = revisions.map { revision in
             guard case .undo(let failed, let id, let reason) = revision.author else {
                 return revision
@@ -58,8 +58,8 @@ extension RestartRecord {
     }
 }
 
-extension LedgerEvent {
-    public var withoutEngineText: LedgerEvent {
+extension ClusterEvent {
+    public var withoutEngineText: ClusterEvent {
         let shown: Content =
             switch content {
             case .undone(let revision, let proven, let id, let reason):
@@ -82,6 +82,6 @@ extension LedgerEvent {
                 .ordered, .notServing, .reduced, .serving, .restored:
                 content
             }
-        return LedgerEvent(sequence: sequence, time: time, content: shown, askedBy: askedBy)
+        return ClusterEvent(sequence: sequence, time: time, content: shown, askedBy: askedBy)
     }
 }

@@ -83,7 +83,7 @@ extension ReplicatedState {
         _ node: NodeID, term: UInt64, unasked: [NodeID] = [], _ stamp: Stamp
     ) {
         guard term > electedTerm else { return }
-        (electedTerm, restartLedger.leader) = (term, node)
+        (electedTerm, restartHistory.leader) = (term, node)
         if !unasked.isEmpty { self.unasked = unasked.sorted() }
         note(stamp, .elected(node, term: term, unasked: unasked))
     }

@@ -30,15 +30,15 @@ public struct ReplicatedState: Hashable, Sendable {
     /// The nodes that could not be asked for their log summary when the cluster began or continued, and have not joined
     /// since; sorted.
     public internal(set) var unasked: [NodeID] = []
-    /// The latest events, oldest first, at most ``ledgerLimit``.
-    public internal(set) var ledger: [LedgerEvent] = []
+    /// The latest events, oldest first, at most ``eventLimit``.
+    public internal(set) var events: [ClusterEvent] = []
     public internal(set) var nextSequence: UInt64 = 1
     /// The durations and causes of the restarts.
-    public internal(set) var restartLedger = RestartLedger()
+    public internal(set) var restartHistory = RestartHistory()
     public internal(set) var service = ServiceRecord()
 
     /// The number of events that are kept.
-    public static let ledgerLimit = 500
+    public static let eventLimit = 500
     /// The number of events that are kept of each frequent kind. Without this limit, an unstable node or leadership
     /// could displace the events about groups.
     public static let frequentEventLimit = 60
@@ -58,7 +58,7 @@ public struct ReplicatedState: Hashable, Sendable {
 
     /// Whether there is no plan yet and no operator has given an order.
     public var isUntouched: Bool {
-        revision <= 1 && ledger.allSatisfy { $0.kind.isFrequent || $0.kind == .deployed }
+        revision <= 1 && events.allSatisfy { $0.kind.isFrequent || $0.kind == .deployed }
     }
 
     // MARK: - Groups and their instances

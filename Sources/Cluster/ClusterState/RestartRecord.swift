@@ -101,7 +101,7 @@ public struct RepairTally: Hashable, Sendable {
 }
 
 /// The restarts of all groups.
-public struct RestartLedger: Hashable, Sendable {
+public struct RestartHistory: Hashable, Sendable {
     /// The number of records that are kept.
     public static let limit = 200
 

@@ -216,7 +216,7 @@ extension ReplicatedState {
         _ new: Deployment, by author: Revision.Author, _ strategy: Strategy, _ stamp: Stamp
     ) {
         let (number, name) = (revision + 1, new.profile.name)
-        let event: LedgerEvent.Content =
+        let event: ClusterEvent.Content =
             switch author {
             case .undo(let failed, let id, let reason):
                 .undone(revision: failed, returnsTo: lastGood?.number ?? 0, id, reason)

@@ -1,5 +1,5 @@
 // What clients get from the cluster, and for how long they got nothing. The leader judges the service
-// (Node/Controller/ServiceReconciler.swift). All times are by the leaders' clocks, and no decision depends on them.
+// (Node/Controller/OutageRecorder.swift). All times are by the leaders' clocks, and no decision depends on them.
 
 public import Base
 import Profiles

@@ -50,10 +50,10 @@ extension ReplicatedState {
         return nodes.indices.contains(shard.rank.value) ? nodes[shard.rank.value] : nil
     }
 
-    /// The nodes of a generation that has no record any more. The ledger has the plan that it was launched with.
+    /// The nodes of a generation that has no record any more. The event list has the plan that it was launched with.
     private func recordedNodes(of id: InstanceID) -> [NodeID]? {
         var nodes: [NodeID]?
-        for event in ledger {
+        for event in events {
             switch event.content {
             case .planned(_, let groups): nodes = groups.first { $0.group == id.group }?.nodes
             case .launched(id.group, id.generation, _): return nodes

@@ -34,7 +34,7 @@ public struct Taint: Codable, Hashable, Sendable {
         /// The launch gate has examined it for this group.
         case gate(of: GroupName, evidence: String, GateResult)
         /// Its last inventory shows this. The taint ends with the finding.
-        case impaired(Impairment)
+        case impaired(NodeFinding)
     }
 
     public enum GateResult: String, Codable, Hashable, Sendable {
@@ -68,7 +68,7 @@ public struct Taint: Codable, Hashable, Sendable {
 
     public var effect: Effect {
         guard case .order(let cordon, _) = cause else {
-            return impairment?.level == .fault ? .noExecute : .preferNoSchedule
+            return nodeFinding?.level == .fault ? .noExecute : .preferNoSchedule
         }
         return cordon.isDraining ? .noExecute : .noSchedule
     }
@@ -98,17 +98,17 @@ public struct Taint: Codable, Hashable, Sendable {
         isSuspicion && stuckShard == nil && isInForce(at: time)
     }
 
-    public var impairment: Impairment? {
+    public var nodeFinding: NodeFinding? {
         if case .impaired(let found) = cause { found } else { nil }
     }
 
     /// Whether a group had better borrow nodes, or fall back, than start on the node.
-    var isAvoided: Bool { isSuspicion || [.unfit, .fault].contains(impairment?.level) }
+    var isAvoided: Bool { isSuspicion || [.unfit, .fault].contains(nodeFinding?.level) }
 
     /// Whether it is known that no engine can start on the node.
     var isProof: Bool {
         if case .gate(let group, _, .error) = cause { return group.role?.isEngine ?? false }
-        return [.unfit, .fault].contains(impairment?.level)
+        return [.unfit, .fault].contains(nodeFinding?.level)
     }
 
     /// Whether a free node is better, and nothing more follows.
@@ -116,7 +116,7 @@ public struct Taint: Codable, Hashable, Sendable {
         if case .gate(_, _, .risk) = cause {
             true
         } else {
-            [.risk, .passingFault].contains(impairment?.level)
+            [.risk, .passingFault].contains(nodeFinding?.level)
         }
     }
 
@@ -133,14 +133,14 @@ extension ReplicatedState {
 
     public func cordon(of node: NodeID) -> Cordon? { order(for: node)?.cordon }
 
-    public func impairment(of node: NodeID) -> Impairment? {
-        taints.lazy.filter { $0.node == node }.compactMap(\.impairment).first
+    public func nodeFinding(of node: NodeID) -> NodeFinding? {
+        taints.lazy.filter { $0.node == node }.compactMap(\.nodeFinding).first
     }
 
     /// The first rank of a group whose node has a serious fault.
     func faultyRank(of group: Assignment) -> RankPlace? {
         guard !taints.isEmpty, group.role.isEngine else { return nil }
-        return group.nodes.firstIndex { impairment(of: $0)?.level == .fault }.map {
+        return group.nodes.firstIndex { nodeFinding(of: $0)?.level == .fault }.map {
             RankPlace(NodeRank($0), on: group.ranks[$0].node)
         }
     }

@@ -115,7 +115,7 @@ public struct Swim: Sendable {
         self.now = now
         swap(&self.actions, &actions)
         if let nextDeadline, now - nextDeadline > configuration.lateTolerance {
-            restartVerdicts(late: now - nextDeadline)
+            restartFailureDetection(late: now - nextDeadline)
         }
         switch input {
         case .tick: tick()
@@ -176,7 +176,7 @@ public struct Swim: Sendable {
     /// This node was not running when a timer was due, so replies may still be unread. It probes every member under
     /// suspicion again and restarts the timeouts. A node that is always late therefore declares nobody dead, and the
     /// others judge it.
-    private mutating func restartVerdicts(late: Duration) {
+    private mutating func restartFailureDetection(late: Duration) {
         health.worsen(at: now)
         if lateAt == nil { actions.append(.late(by: late)) }
         lateAt = now

@@ -47,7 +47,7 @@ public enum NodeNote: WireDocument, Hashable, Sendable {
     /// This node cannot connect to that group, so its router does not use it.
     case unreachableWorker(GroupName)
     /// The node's file does not allow the agreed deployment.
-    case notAllowed(Objection)
+    case notAllowed(AllowanceRefusal)
     /// The router cannot change its workers, so the leader restarts it for that.
     case fixedWorkers(ShardID)
     /// Such a router sends no requests to this group.
@@ -71,7 +71,7 @@ public enum NodeNote: WireDocument, Hashable, Sendable {
     /// A host setting differs from the profile, or could not be changed.
     case untuned(setting: String, wasTried: Bool)
     /// A finding of the doctor about the agent itself.
-    case trouble(AgentTrouble)
+    case trouble(AgentProblem)
     case hangingWrite(directory: String, since: WallTime)
     case slowWrite(directory: String, milliseconds: Int)
     /// The directory was removed or replaced, and the agent has written it again.

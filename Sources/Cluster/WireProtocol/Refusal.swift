@@ -43,7 +43,7 @@ public enum Refusal: WireDocument, Hashable, Sendable {
     // Orders.
 
     case tooLarge(bytes: Int, limit: Int)
-    case notAllowed(Objection)
+    case notAllowed(AllowanceRefusal)
     /// A group of the new deployment would have no nodes.
     case doesNotFit(GroupName, PlanFailure)
     /// The decode groups would have more ranks than a prefill rank can meet.

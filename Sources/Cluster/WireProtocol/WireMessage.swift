@@ -167,7 +167,7 @@ public struct LeaderView: Hashable, Sendable {
     /// What the loss of one node would cost. Empty while nothing serves, and while a group loads.
     public var lossCosts: [LossCost] = []
     /// During a pause: the next step that the leader would take without it.
-    public var withheld: [LedgerEvent] = []
+    public var withheld: [ClusterEvent] = []
 
     public init(
         groups: [GroupSummary], reports: [NodeReport], voters: Int, settings: [FileSetting] = []

@@ -114,11 +114,11 @@ struct Checker {
                     : "check the host and its login")
         }
         for (node, found) in answered {
-            for trouble in found.troubles {
+            for problem in found.troubles {
                 // The agent needs a repair, but it may still be able to launch.
                 report(
-                    cluster.isOneGroup ? .risk : .error, node, trouble.evidence,
-                    remedy: trouble.remedy)
+                    cluster.isOneGroup ? .risk : .error, node, problem.evidence,
+                    remedy: problem.remedy)
             }
         }
         return names(cluster.nodes.map(\.node))

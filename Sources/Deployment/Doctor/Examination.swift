@@ -95,7 +95,7 @@ public struct AbandonedShard: Codable, Hashable, Sendable {
 }
 
 /// A problem that prevents an agent from doing its work, although it still answers.
-public struct AgentTrouble: Codable, Hashable, Sendable {
+public struct AgentProblem: Codable, Hashable, Sendable {
     public let evidence: String
     public let remedy: String
 
@@ -143,7 +143,7 @@ public struct NodeExamination: Codable, Hashable, Sendable {
     public var ownProcesses: [Int32] = []
     /// Shards that an earlier run of the agent left behind.
     public var abandoned: [AbandonedShard] = []
-    public var troubles: [AgentTrouble] = []
+    public var troubles: [AgentProblem] = []
     /// Host settings that differ from the profile. Nil if they were not compared.
     public var untuned: [UntunedSetting]?
     /// The memory that its dies use when they are idle.

@@ -52,7 +52,7 @@ public struct Allowance: Sendable {
     public var deployments: [Deployment] { [own] + former }
 
     /// Why the file of that node does not allow the deployment. Nil if it allows it.
-    public func objection(to deployment: Deployment, on node: NodeID) -> Objection? {
+    public func refusal(to deployment: Deployment, on node: NodeID) -> AllowanceRefusal? {
         guard deployment != own, !former.contains(deployment) else { return nil }
         let profiles = deployment.profiles
         for profile in profiles {
@@ -159,7 +159,7 @@ extension Allowance.Use {
     /// What the file must allow for this use. Nil if it is harmless.
     fileprivate var need: Self? {
         guard kind == .settings, let part else { return self }
-        switch HarmlessSettings.known.verdict(on: text, values, in: part) {
+        switch HarmlessSettings.known.classification(of: text, values, in: part) {
         case .harmless: return nil
         case .needsEntry: return self
         case .reads(let path): return Self(kind: .directories, text: path)

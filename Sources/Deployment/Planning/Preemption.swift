@@ -100,7 +100,7 @@ struct Preemption {
     /// A group that has taken the node of a running one does not keep it yet. It must take it again in each plan until that one ends.
     private func claim(of group: Int) -> (Int, Int) {
         let held = holdings[search.shapes[group].name].flatMap { $0.isAssigned ? $0.nodes : nil }
-        let sound = search.candidates.count { $0.keepsRanks && held?.contains($0.node) ?? false }
-        return (sound, kept.holders[group].count { $0 != nil })
+        let healthy = search.candidates.count { $0.keepsRanks && held?.contains($0.node) ?? false }
+        return (healthy, kept.holders[group].count { $0 != nil })
     }
 }

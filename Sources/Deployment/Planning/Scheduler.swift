@@ -98,8 +98,8 @@ private struct Draft {
         let owners = placed.filter {
             process == .standalone || search.shapes[$0].role == first.role
         }
-        let sound = owners.filter { search.canStart($0, in: placement) }
-        let places: [Store] = (sound.isEmpty ? owners : sound).compactMap { group in
+        let startable = owners.filter { search.canStart($0, in: placement) }
+        let places: [Store] = (startable.isEmpty ? owners : startable).compactMap { group in
             placement.holders[group][0].map { (candidates[$0].address, search.shapes[group].name) }
         }
         let lastHost =

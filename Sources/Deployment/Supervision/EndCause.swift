@@ -60,7 +60,7 @@ public indirect enum EndReason: Codable, Hashable, Sendable {
     }
 
     /// Whether all ranks were healthy when the generation ended. Then rank 0 can still finish its current requests.
-    public var leavesEngineSound: Bool {
+    public var leavesEngineHealthy: Bool {
         switch kind {
         case .failure, .nodeLost: false
         case .planChanged, .byOperator, .dependency: true

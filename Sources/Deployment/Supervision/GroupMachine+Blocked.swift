@@ -13,13 +13,13 @@ extension GroupMachine {
             return cause(of: stuck, in: view, absent: absent, at: now)
         }
         return EndCause(
-            .rankFailed(blocked.blockage, silentRank: stuck.problem), logTail: blocked.logTail)
+            .rankFailed(blocked.blockedProblem, silentRank: stuck.problem), logTail: blocked.logTail)
     }
 
     /// Why a group is degraded if rank 0 reports a problem. Another rank may be the cause.
     func reason(ofSilent master: RankView, in view: GroupView) -> GroupReason {
-        guard let blockage = view.ranks.blocked?.blockage else { return .rank(master.problem) }
-        return .rank(blockage, silentRank: master.problem == blockage ? nil : master.problem)
+        guard let blockedProblem = view.ranks.blocked?.blockedProblem else { return .rank(master.problem) }
+        return .rank(blockedProblem, silentRank: master.problem == blockedProblem ? nil : master.problem)
     }
 }
 
@@ -34,7 +34,7 @@ extension [RankView] {
 
 extension RankView {
     /// The blocked processes as the problem of this rank, whatever else it reports.
-    fileprivate var blockage: RankProblem {
+    fileprivate var blockedProblem: RankProblem {
         RankProblem(place, problem.state, report?.blocked.map(ShardReason.blocked))
     }
 }

@@ -208,7 +208,7 @@ public struct GroupMachine: Hashable, Sendable {
         let finding: CanaryFinding
         switch view.health {
         case .failing(let found, _, _), .neverAnswered(let found): finding = found
-        case .unknown, .sound, .busy: return nil
+        case .unknown, .healthy, .busy: return nil
         }
         servingSince = nil
         var decision = GroupDecision(.degraded, .failsTests(finding, isEjected: false))

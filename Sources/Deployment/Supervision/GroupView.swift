@@ -39,7 +39,7 @@ public struct GroupView: Hashable, Sendable {
     }
 
     /// The rank whose processes are stopped or hang in the kernel.
-    public var blockage: CanaryFinding.Evidence? {
+    public var blockedEvidence: CanaryFinding.Evidence? {
         ranks.blocked.flatMap { rank in rank.report?.blocked.map { .blocked(rank.place, $0) } }
     }
 }

@@ -12,7 +12,7 @@ public enum ShardReason: Codable, Hashable, Sendable {
     /// The node cannot use the file of `api_key_file`. The text says why.
     case noKey(String)
     /// The file of the node does not allow the deployment.
-    case notAllowed(Objection)
+    case notAllowed(AllowanceRefusal)
     /// The command cannot be translated for the installed program.
     case untranslatable(DialectRefusal)
     /// The node no longer has the router that the launch gate found.

@@ -1,4 +1,4 @@
-// The input of every decision of a leader. The reconcilers read it, and none of them changes it.
+// The input of every decision of a leader. The controller's parts read it, and none of them changes it.
 
 import Doctor
 public import Base

@@ -29,7 +29,7 @@ struct Conditions: Sendable {
 
     mutating func update(
         _ cluster: ClusterKnowledge, _ decision: Decision, _ observer: Observer,
-        _ gates: GateReconciler,
+        _ gates: GateRunner,
         steps: inout StepQueue
     ) {
         let (state, before) = (cluster.state, (current: current, obstructedSince: obstructedSince))
@@ -77,7 +77,7 @@ struct Conditions: Sendable {
     }
 
     private func summary(
-        of instance: Instance, _ judgement: GroupDecision, _ gates: GateReconciler,
+        of instance: Instance, _ judgement: GroupDecision, _ gates: GateRunner,
         _ cluster: ClusterKnowledge
     ) -> GroupSummary {
         var (condition, reason) = (judgement.condition, judgement.reason)

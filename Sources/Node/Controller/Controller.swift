@@ -13,20 +13,20 @@ import Planning
 import Supervision
 import WireProtocol
 
-/// The knowledge of a leader, and its reconcilers in their order.
+/// The knowledge of a leader, and the controller's parts in their order.
 struct Controller: Sendable {
     var cluster: ClusterKnowledge
     private var steps = StepQueue()
-    private var handover: HandoverReconciler
-    var roster = RosterReconciler()
+    private var handover: LeadershipTransfer
+    var roster = RosterUpdater()
     var orders = OrderQueue()
-    private var gates = GateReconciler()
+    private var gates = GateRunner()
     private var observer = Observer()
     private var survey = Survey()
     private var reconciler = Reconciler()
     private var conditions = Conditions()
-    private var canary = CanaryReconciler()
-    private var service = ServiceReconciler()
+    private var canary = CanaryRunner()
+    private var service = OutageRecorder()
     private var failures = FailureCount()
     private var idle = IdleWatch()
     private(set) var publisher: ViewPublisher
@@ -42,7 +42,7 @@ struct Controller: Sendable {
 
     init(_ view: NodeView, term: Term, handedOverAt: Instant? = nil, seed: UInt64) {
         cluster = ClusterKnowledge(view, term: term)
-        handover = HandoverReconciler(handedOverAt: handedOverAt)
+        handover = LeadershipTransfer(handedOverAt: handedOverAt)
         publisher = ViewPublisher(at: view.now)
         generator = SeededGenerator(seed: seed)
     }
@@ -65,10 +65,10 @@ struct Controller: Sendable {
         cluster.startOrderedAt = orders.startOrderedAt
         let unreachable = cluster.unreachable
         for node in unreachable { cluster.forgetReports(of: node) }
-        handover.reconcile(cluster, unreachable: unreachable, steps: &steps)
-        roster.reconcileParticipants(cluster, steps: &steps)
-        gates.reconcile(cluster, steps: &steps, using: &generator)
-        canary.reconcile(cluster, steps: &steps)
+        handover.step(cluster, unreachable: unreachable, steps: &steps)
+        roster.step(cluster, steps: &steps)
+        gates.step(cluster, steps: &steps, using: &generator)
+        canary.step(cluster, steps: &steps)
         var seen = observer.observe(cluster, gates: gates, canary: canary, steps: &steps)
         survey.observe(cluster, into: &seen)
         idle.update(cluster)
@@ -80,18 +80,18 @@ struct Controller: Sendable {
             for: decision, cluster, conditions: conditions, steps: &steps, using: &generator)
         conditions.update(cluster, decision, observer, gates, steps: &steps)
         failures.update(cluster)
-        let record = service.reconcile(cluster, conditions: conditions)
+        let record = service.step(cluster, conditions: conditions)
         if !steps.inFlight.contains(.state), !handover.awaitsNewerLeader(cluster) {
             commit(decision.next, record)
         }
         if decision.next == nil { publisher.forecast(cluster, seen) }
         publisher.withheld = decision.withheld
-        publisher.reconcile(cluster, conditions: conditions, steps: &steps)
+        publisher.step(cluster, conditions: conditions, steps: &steps)
         basis = Basis(self)
     }
 
     /// Who leads and who is present comes first, because decisions read it.
-    private mutating func commit(_ decided: ReplicatedState?, _ record: ServiceReconciler.Record?) {
+    private mutating func commit(_ decided: ReplicatedState?, _ record: OutageRecorder.Record?) {
         let stamp = Stamp(cluster.wall)
         var next = cluster.state
         roster.recordMembers(cluster, in: &next)

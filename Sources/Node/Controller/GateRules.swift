@@ -1,4 +1,4 @@
-// When the launch gate examines the nodes of a group, and for what. `GateReconciler` runs the examinations.
+// When the launch gate examines the nodes of a group, and for what. `GateRunner` runs the examinations.
 
 import Ascend
 import Base

@@ -50,7 +50,7 @@ struct LaunchGate: Equatable, Sendable {
 }
 
 /// A series of examinations that have kept a group from starting while it had one node.
-struct Blockage: Sendable {
+struct ObstacleStreak: Sendable {
     struct Key: Hashable, Sendable {
         let group: GroupName
         let node: NodeID

@@ -34,15 +34,15 @@ struct MemberAdmission: ClusterReader {
             if state.holds(.members(order)) != nil { return nil }
             if let refusal = Refusal(unknown: node, among: known) { return refusal }
             guard known.count > 1 else { return .state(.lastNode(node)) }
-            return objection(toVotesWithout: node, consensus)
-                ?? (isForced ? nil : objection(toRemoving: node))
+            return refusal(toVotesWithout: node, consensus)
+                ?? (isForced ? nil : refusal(toRemoving: node))
         case .demote(let node) where state.roster.entry(of: node)?.mayVote == true:
-            return objection(toVotesWithout: node, consensus)
+            return refusal(toVotesWithout: node, consensus)
         case .demote(let node): return Refusal(unknown: node, among: known)
         case .promote(let node):
-            return Refusal(unknown: node, among: known) ?? objection(toPromoting: node)
+            return Refusal(unknown: node, among: known) ?? refusal(toPromoting: node)
         case .lead(let node):
-            return Refusal(unknown: node, among: known) ?? objection(toLeading: node)
+            return Refusal(unknown: node, among: known) ?? refusal(toLeading: node)
         }
     }
 
@@ -56,13 +56,13 @@ struct MemberAdmission: ClusterReader {
 
     private var voters: [NodeID] { view.participants.voters }
 
-    private func objection(toRemoving node: NodeID) -> Refusal? {
+    private func refusal(toRemoving node: NodeID) -> Refusal? {
         guard let (group, rank) = state.runningGroup(on: node) else { return nil }
         return .holdsRank(node, HeldRank(rank, of: group))
     }
 
     /// Checks that enough voters answer now without this node. Pending changes of the voters must finish first.
-    private func objection(toVotesWithout node: NodeID, _ consensus: Raft) -> Refusal? {
+    private func refusal(toVotesWithout node: NodeID, _ consensus: Raft) -> Refusal? {
         let isOthers = state.roster.entries.contains { $0.mayVote && $0.node.node != node }
         guard isOthers else { return .state(.lastVoter(node)) }
         guard voters.contains(node) else { return nil }
@@ -75,7 +75,7 @@ struct MemberAdmission: ClusterReader {
         }
     }
 
-    private func objection(toPromoting node: NodeID) -> Refusal? {
+    private func refusal(toPromoting node: NodeID) -> Refusal? {
         let mayVote = state.roster.entry(of: node)?.mayVote == true
         guard mayVote, !voters.contains(node) else { return nil }
         // The node may vote, but is not a voter. The answer "may vote already" would not help the operator.
@@ -83,7 +83,7 @@ struct MemberAdmission: ClusterReader {
             ? nil : .enoughVoters(node, voters: voters)
     }
 
-    private func objection(toLeading node: NodeID) -> Refusal? {
+    private func refusal(toLeading node: NodeID) -> Refusal? {
         if node == configuration.local { return nil }
         guard voters.contains(node) else { return .notVoter(node, voters: voters) }
         return view.absentSince(node) == nil ? nil : .cannotLead(node)

@@ -36,7 +36,7 @@ struct Observer: Sendable {
     }
 
     mutating func observe(
-        _ cluster: ClusterKnowledge, gates: GateReconciler, canary: CanaryReconciler,
+        _ cluster: ClusterKnowledge, gates: GateRunner, canary: CanaryRunner,
         steps: inout StepQueue
     ) -> Observations {
         let reader = ReportReading(cluster: cluster)
@@ -102,7 +102,7 @@ struct Observer: Sendable {
     }
 
     private mutating func judgeInstances(
-        _ reader: ReportReading, _ canary: CanaryReconciler, _ absences: [NodeID: Absence],
+        _ reader: ReportReading, _ canary: CanaryRunner, _ absences: [NodeID: Absence],
         steps: inout StepQueue
     ) {
         let known = machines
@@ -113,16 +113,16 @@ struct Observer: Sendable {
         for instance in reader.state.instances where instance.isRunning {
             var machine = known[instance.id] ?? GroupMachine(policy: reader.supervision)
             machine.policy = reader.supervision
-            // The failure of a successor undoes a change. So the leader first waits for signs that a node was lost.
+            // The failure of a successor rolls back a change. So the leader first waits for signs that a node was lost.
             if instance.isPending { machine.policy.collectWindow = reader.timing.stableView / 3 }
             var view = reader.view(of: instance)
-            view.health = canary.verdicts[instance.shard(.master)]
+            view.health = canary.analysis[instance.shard(.master)]
             view.isPartnerSilent = reader.state.isPartnerSilent(of: instance, absences)
             let judgement = machine.decide(view, at: reader.now)
             (machines[instance.id], judgements[instance.id]) = (machine, judgement)
             verdicts[instance.id] = judgement.verdict(on: view, at: reader.now)
             if instance.role.isEngine, reader.timing.canaryInterval != nil {
-                tests[instance.id] = canary.verdicts.report(
+                tests[instance.id] = canary.analysis.report(
                     of: instance.shard(.master), hasPassed: instance.hasPassed)
             }
             if judgement.probesMaster {

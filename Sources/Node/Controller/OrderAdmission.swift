@@ -60,7 +60,7 @@ struct OrderAdmission: ClusterReader {
     }
 
     func notAllowed(_ deployment: Deployment) -> Refusal? {
-        state.orders(within: configuration.allowance).objection(to: deployment, on: local).map {
+        state.orders(within: configuration.allowance).refusal(to: deployment, on: local).map {
             .notAllowed($0)
         }
     }

@@ -1,4 +1,4 @@
-// The output of the reconcilers. `NodeMachine` performs the steps in their order.
+// The output of the controller's parts. `NodeMachine` performs the steps in their order.
 
 import Base
 import ClusterState

@@ -31,30 +31,30 @@ struct Survey: Sendable {
         let busy = Set(engines.flatMap(\.nodes))
         // A planned node keeps its taint only as long as the finding, also while its group waits.
         let spares = cluster.view.contacts.members.map(\.node).filter {
-            !state.runsEngine(on: $0) && (!busy.contains($0) || state.impairment(of: $0) != nil)
+            !state.runsEngine(on: $0) && (!busy.contains($0) || state.nodeFinding(of: $0) != nil)
         }
         guard let engine = engines.first else { return }
         if GateRules(cluster: cluster).scope(of: engine)?.examinesHosts ?? false {
-            let sound = (judgeGroups(cluster, into: &seen) + engines.flatMap(\.nodes)).uniqued
+            let healthy = (judgeGroups(cluster, into: &seen) + engines.flatMap(\.nodes)).uniqued
                 .filter { cluster.examinations[$0] != nil && !spares.contains($0) }
             func pod(_ node: NodeID) -> Int? {
                 cluster.examinations[node]?.inventory.place?.superPodID
             }
-            let references = Dictionary(grouping: sound, by: pod)
-            for spare in spares where !sound.isEmpty {
+            let references = Dictionary(grouping: healthy, by: pod)
+            for spare in spares where !healthy.isEmpty {
                 // Two nodes outvote the spare.
                 let nodes = (references[pod(spare)] ?? []).prefix(2) + [spare]
                 judge(spare, among: Array(nodes), cluster, into: &seen)
             }
         } else {
             for taint in state.taints
-            where taint.impairment != nil && cluster.reports[taint.node] != nil {
-                seen.impairments[taint.node] = .some(nil)
+            where taint.nodeFinding != nil && cluster.reports[taint.node] != nil {
+                seen.nodeFindings[taint.node] = .some(nil)
             }
         }
         for spare in spares {
-            for case .notAllowed(let objection) in cluster.reports[spare]?.notes ?? [] {
-                seen.impairments[spare] = Impairment(.unfit, objection.text)
+            for case .notAllowed(let refusal) in cluster.reports[spare]?.notes ?? [] {
+                seen.nodeFindings[spare] = NodeFinding(.unfit, refusal.text)
             }
         }
     }
@@ -92,11 +92,11 @@ struct Survey: Sendable {
         let dies = cluster.examinations[node]?.inventory.dies.value
         // npu-smi often fails on a broken chip. That does not show that the fault is over.
         let isUnread = dies?.contains { $0.health != .ok && $0.errorCodes.value == nil } ?? true
-        if isUnread, [.passingFault, .fault].contains(cluster.state.impairment(of: node)?.level) {
+        if isUnread, [.passingFault, .fault].contains(cluster.state.nodeFinding(of: node)?.level) {
             return
         }
-        seen.impairments[node] = .some(
-            Impairment(
+        seen.nodeFindings[node] = .some(
+            NodeFinding(
                 findings.against(node, among: nodes), dies: dies ?? [],
                 isSpare: !cluster.state.runsEngine(on: node)))
     }

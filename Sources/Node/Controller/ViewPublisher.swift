@@ -19,7 +19,7 @@ struct ViewPublisher: Sendable {
     private var lastView: LeaderView?
     /// The leader's view of the cluster. Every node shows it in its status.
     private(set) var shownView: LeaderView?
-    var withheld: [LedgerEvent] = []
+    var withheld: [ClusterEvent] = []
 
     private var lossCosts: (basis: LossBasis, costs: [LossCost])?
 
@@ -54,7 +54,7 @@ struct ViewPublisher: Sendable {
         )
     }
 
-    mutating func reconcile(
+    mutating func step(
         _ cluster: ClusterKnowledge, conditions: Conditions, steps: inout StepQueue
     ) {
         let (now, configuration) = (cluster.now, cluster.configuration)
@@ -79,7 +79,7 @@ struct ViewPublisher: Sendable {
 
     /// The reports of the nodes with rank 0 of an ending group. Other ranks wait for them (Worker/StopOrder.swift).
     private func awaitedReports(_ cluster: ClusterKnowledge) -> [NodeReport] {
-        let masters = cluster.state.instances.filter { $0.endReason?.leavesEngineSound ?? false }
+        let masters = cluster.state.instances.filter { $0.endReason?.leavesEngineHealthy ?? false }
             .map { $0.nodes[0] }
         return masters.uniqued.compactMap { cluster.reports[$0].map(cluster.view.relevantPart) }
     }

@@ -53,8 +53,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var notes: [Note] = []
     /// The rollout under way. Nil if everything runs as ordered.
     public var rollout: Rollout?
-    /// The last change, if the cluster has undone it.
-    public var undone: UndoneChange?
+    /// The last change, if the cluster has rolled it back.
+    public var undone: RolledBackChange?
     /// Nil unless `glm-agent maintain` runs, or has stopped early.
     public var maintenance: Maintenance?
     public var pause: Pause?
@@ -155,7 +155,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     }
 
     /// A revision that has failed before it was good.
-    public struct UndoneChange: Codable, Hashable, Sendable {
+    public struct RolledBackChange: Codable, Hashable, Sendable {
         public var revision: UInt64
         public var group: String
         public var generation: UInt64

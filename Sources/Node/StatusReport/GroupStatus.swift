@@ -46,8 +46,8 @@ extension StatusReport {
             judgement.availability.serving = answers.published
         }
         let shown = state.shownGroup(name)
-        let ledger = state.restartLedger
-        let restart = ledger.last(of: name)
+        let history = state.restartHistory
+        let restart = history.last(of: name)
         let tests =
             [.ready, .degraded].contains(condition)
             ? summary(of: record)?.tests ?? latest.flatMap(agreedTests) : nil
@@ -68,7 +68,7 @@ extension StatusReport {
                 return shown
             },
             gate: leaderView[name]?.gate ?? [],
-            repairs: restart.map { _ in RepairSummary(ledger.tally(of: name)) },
+            repairs: restart.map { _ in RepairSummary(history.tally(of: name)) },
             lastRestart: restart.map(RestartSummary.init),
             ranks: shown.map { rankStatus(of: $0, record, condition) } ?? [],
             tests: tests?.result,
@@ -137,7 +137,7 @@ extension StatusReport {
                 && (condition == .ready
                     || [.degraded, .down].contains(condition) && record.hasCurrent
                         && servesSince != nil)
-            // A restarted agent only knows when it found the engine again. The ledger knows since when the group
+            // A restarted agent only knows when it found the engine again. The agreed state says since when the group
             // serves.
             let isReady = takesPart || report.state == .ready
             let served = isReady ? servesSince : nil

@@ -73,13 +73,13 @@ extension StatusReport {
             && new.role != .mixed
     }
 
-    /// Nil unless the wanted revision has undone a change.
-    var undone: ClusterStatus.UndoneChange? {
+    /// Nil unless the wanted revision has rolled back a change.
+    var undone: ClusterStatus.RolledBackChange? {
         guard case .undo(let revision, let id, let reason) = state.wantedRevision?.author else {
             return nil
         }
         let failure = state.record(of: id.group).lastFailure
-        return ClusterStatus.UndoneChange(
+        return ClusterStatus.RolledBackChange(
             revision: revision, group: id.group.name, generation: id.generation.value,
             why: reason.text,
             failure: failure.flatMap { $0.generation == id.generation ? .init($0) : nil })

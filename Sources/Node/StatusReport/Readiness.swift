@@ -74,7 +74,7 @@ extension StatusReport {
         return (doubted.first { $0.tests == .unverified } ?? doubted.first)?.unverified
     }
 
-    /// A group is not missing while its predecessor serves, unless its successor is in trouble.
+    /// A group is not missing while its predecessor serves, unless its successor has a problem.
     private func isMissing(_ group: ClusterStatus.Group) -> Bool {
         group.state != .ready && !group.isHandingOver
     }

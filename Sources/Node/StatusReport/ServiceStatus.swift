@@ -134,7 +134,7 @@ extension StatusReport {
         case .waits(.gateFinding, _), .waits(.lostLaunch, _), .waits(.store, _):
             return .waits(.decision)
         case .waits(.decodeTimeout(let silence), _):
-            let ended = state.restartLedger.last(of: record.name)?.detectedAt ?? wall
+            let ended = state.restartHistory.last(of: record.name)?.detectedAt ?? wall
             return .at(max(ended + silence, wall))
         default: return .at(summary?.launchAt ?? wall)
         }

@@ -15,7 +15,7 @@ enum StatusNote: Hashable {
     /// No deployment is agreed yet. The file of that node names this profile.
     case unagreed(profile: String, on: NodeID)
     case rollout(RolloutProgress)
-    case undone(ClusterStatus.UndoneChange)
+    case undone(ClusterStatus.RolledBackChange)
     /// A fallback runs in place of the wanted revision.
     case fallback(profile: String, ClusterStatus.Fallback)
     case paused(ClusterStatus.Pause)

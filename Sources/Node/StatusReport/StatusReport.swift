@@ -102,7 +102,7 @@ struct StatusReport: NodePart {
             members.map(\.node).filter {
                 !busy.contains($0) && !state.runsEngine(on: $0) && absentSince($0) == nil
                     && state.cordon(of: $0) == nil
-                    && ![.unfit, .fault].contains(state.impairment(of: $0)?.level)
+                    && ![.unfit, .fault].contains(state.nodeFinding(of: $0)?.level)
             })
     }
 

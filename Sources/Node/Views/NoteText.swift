@@ -59,7 +59,7 @@ extension NodeNote {
                 + "leads, though other nodes hear them: look at the network between them and the leader"
         case .canary(let warning): warning.text
         case .unreachableWorker(let group): "its router cannot reach \(group); check the network"
-        case .notAllowed(let objection): "no engine can start: \(objection.text)"
+        case .notAllowed(let refusal): "no engine can start: \(refusal.text)"
         case .fixedWorkers(let shard): "\(shard.group) restarts when its workers change"
         case .openBreaker(let router, let worker, let http):
             "\(router): requests to \(worker) at \(http) have failed, so its circuit breaker is open; see `glm-agent logs \(worker)/0`"
@@ -83,7 +83,7 @@ extension NodeNote {
             "\(error); each engine runs the scripts itself, in the environment of the agent"
         case .untuned(let setting, let wasTried):
             wasTried ? "host setting not applied: \(setting)" : setting
-        case .trouble(let trouble): "\(trouble.evidence). \(trouble.remedy)"
+        case .trouble(let problem): "\(problem.evidence). \(problem.remedy)"
         case .hangingWrite(let directory, let since):
             "slow disk: a write to \(directory) has not ended since \(since); \(Self.raftWaits)"
         case .slowWrite(let directory, let milliseconds):

@@ -45,7 +45,7 @@ extension Refusal {
         case .tooManyQuestions(let node): "too many questions of \(node) are open"
         case .tooLarge(let bytes, let limit):
             "the order has \(bytes) bytes, and the limit is \(limit)"
-        case .notAllowed(let objection): objection.text
+        case .notAllowed(let refusal): refusal.text
         case .doesNotFit(let group, let failure):
             "\(group) would not fit: \(failure). Nothing is changed"
         case .tooManyDecodeRanks(let ranks, let limit, let version):

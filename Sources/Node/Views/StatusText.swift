@@ -141,9 +141,9 @@ extension ClusterStatus.Pause {
     }
 }
 
-extension ClusterStatus.UndoneChange {
+extension ClusterStatus.RolledBackChange {
     public var text: String {
-        "revision \(revision) is undone, because generation \(generation) of \(group) failed: \(why)"
+        "revision \(revision) is rolled back, because generation \(generation) of \(group) failed: \(why)"
     }
 }
 
@@ -198,7 +198,7 @@ extension ClusterStatus.Rollout {
 }
 
 extension StatusReport {
-    static func withheldText(_ event: LedgerEvent) -> String {
+    static func withheldText(_ event: ClusterEvent) -> String {
         guard [.ended, .retired].contains(event.kind), let group = event.group else {
             return "decide: \(event.text)"
         }

@@ -21,7 +21,7 @@ public struct HostPlan: Sendable {
     /// In the plan's order. Empty before the first plan.
     public let shards: [ShardOfPlan]
     /// Why this node may not launch the agreed deployment. Nil if it may.
-    public var objection: Objection?
+    public var allowanceRefusal: AllowanceRefusal?
     public var floatingAddress: Endpoint?
     /// The commands of the engines of this node. A spare has one of each role, because it may get any of them.
     public var engines: [LaunchSpec] = []
@@ -136,7 +136,7 @@ extension Worker {
             generation: { nextShard(of: $0, .master).generation }, stage: { stage(of: $0) })
         let groups = (state.plan?.groups ?? []).filter { group == nil || $0.name == group }
         var plan = planner.plan(for: deployment == nil ? [] : groups, dialect: dialect)
-        plan.objection = checked?.objection
+        plan.allowanceRefusal = checked?.refusal
         plan.isBeforeHandover = state.provenRevision == 0 && !hasLaunchedEngine
         return plan
     }

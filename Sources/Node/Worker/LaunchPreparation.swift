@@ -95,7 +95,7 @@ extension Worker {
             let deployment = deployment(ofRevision: instance.revision),
             deployment.profile.hasCommand(for: group)
         else {
-            drive(shard, .refused(checked?.objection.map { .notAllowed($0) } ?? .superseded))
+            drive(shard, .refused(checked?.refusal.map { .notAllowed($0) } ?? .superseded))
             return nil
         }
         return (group.launched(in: shard.generation, of: deployment.profile), deployment)

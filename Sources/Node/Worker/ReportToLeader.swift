@@ -122,8 +122,8 @@ extension Worker {
     /// The notes about this node for operators.
     var notes: [NodeNote] {
         var notes = agentNotes + unwatchedNotes + formerClusterNotes + loggedErrorNotes
-        if let objection = checked?.objection {
-            notes.append(.notAllowed(objection))
+        if let refusal = checked?.refusal {
+            notes.append(.notAllowed(refusal))
         }
         notes += unreachableWorkers.prefix(8).map { .unreachableWorker($0.name) }
         notes += routers.sorted { $0.key < $1.key }.flatMap(\.value.notes)

@@ -60,7 +60,7 @@ extension Worker {
         }
         let givesWay = [.planChanged, .dependency].contains(cause.kind) && isDown
         let isBroken =
-            !cause.leavesEngineSound && (cause.kind == .nodeLost || instance.servesSince != nil)
+            !cause.leavesEngineHealthy && (cause.kind == .nodeLost || instance.servesSince != nil)
         return isBroken || givesWay ? short : timing.stopGrace
     }
 

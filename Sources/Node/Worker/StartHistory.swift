@@ -54,16 +54,16 @@ public struct StartHistory: JSONInlined, Hashable, Sendable {
 extension ReplicatedState {
     /// Nil while the generation loads, and while this state is older than its launch.
     fileprivate func endOfStart(_ id: InstanceID, at now: WallTime) -> StartRecord.End? {
-        for event in ledger where event.generation == id.generation && event.group == id.group {
+        for event in events where event.generation == id.generation && event.group == id.group {
             switch event.content {
             case .ready: return .init(.served, at: event.time)
             case .retired: return .init(.stopped, at: event.time)
             case .ended(_, _, let cause):
-                return .init(cause.reason.leavesEngineSound ? .stopped : .failed, at: event.time)
+                return .init(cause.reason.leavesEngineHealthy ? .stopped : .failed, at: event.time)
             default: break
             }
         }
-        // The ledger has dropped the event.
+        // The event list has dropped the event.
         if let time = instance(id)?.servesSince { return .init(.served, at: time) }
         let isOver =
             record(of: id.group).lastGeneration >= id.generation

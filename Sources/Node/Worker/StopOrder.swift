@@ -51,7 +51,7 @@ extension Worker {
     /// The node of rank 0, if this shard must wait for it.
     private func masterToWaitFor(_ shard: ShardID) -> NodeID? {
         guard shard.rank != .master, shards[shard]?.isRunning == true,
-            let instance = state.instance(shard.id), instance.endReason?.leavesEngineSound ?? false
+            let instance = state.instance(shard.id), instance.endReason?.leavesEngineHealthy ?? false
         else { return nil }
         return instance.nodes[0]
     }

@@ -18,8 +18,8 @@ struct Worker: NodePart, Sendable {
     var shards: [ShardID: ShardMachine] = [:]
     /// The clusters that launched the shards of earlier runs of this agent.
     var launchers: [ShardID: ClusterNumber] = [:]
-    /// The agreed deployment. `objection` says why this node's file does not allow it, and is nil if it does.
-    private(set) var checked: (deployment: Deployment, objection: Objection?)?
+    /// The agreed deployment. `refusal` says why this node's file does not allow it, and is nil if it does.
+    private(set) var checked: (deployment: Deployment, refusal: AllowanceRefusal?)?
     /// Until when each outdated shard waits for the end of rank 0.
     var stopLimits: [ShardID: Instant] = [:]
     var routers: [ShardID: RunningRouter] = [:]
@@ -77,19 +77,19 @@ struct Worker: NodePart, Sendable {
 
     /// The agreed deployment. Nil if there is none, or if this node's file does not allow it. Everything that this
     /// node starts comes from this value.
-    var deployment: Deployment? { checked?.objection == nil ? checked?.deployment : nil }
+    var deployment: Deployment? { checked?.refusal == nil ? checked?.deployment : nil }
 
     /// The deployment of a revision. Nil if it is not known, or if this node's file does not allow it.
     func deployment(ofRevision revision: UInt64) -> Deployment? {
         guard revision != state.revision else { return deployment }
         return state.deployment(ofRevision: revision).flatMap {
-            configuration.allowance.objection(to: $0, on: local) == nil ? $0 : nil
+            configuration.allowance.refusal(to: $0, on: local) == nil ? $0 : nil
         }
     }
 
     private mutating func checkDeployment() {
         checked = state.deployment.map {
-            ($0, configuration.allowance.objection(to: $0, on: local))
+            ($0, configuration.allowance.refusal(to: $0, on: local))
         }
     }
 

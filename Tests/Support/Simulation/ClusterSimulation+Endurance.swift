@@ -93,8 +93,8 @@ extension ClusterSimulation {
         // A node has one taint for an order, one for its losses, and two for each group.
         let groups = newestMachine?.state.groups.count ?? 0
         let tables = [
-            "ledger": ReplicatedState.ledgerLimit,
-            "restartLedger.records": RestartLedger.limit,
+            "events": ReplicatedState.eventLimit,
+            "restartHistory.records": RestartHistory.limit,
             "service.downtimes": ServiceRecord.limit,
             "roster.departures": Roster.departureLimit,
             // Older revisions stay while a group runs them, or while they are proven or wanted.
@@ -109,7 +109,7 @@ extension ClusterSimulation {
             "agreed.replica.store.rows[].value": ServiceRecord.limit * 64 + (16 << 10),
             // The content of the snapshot is also counted separately.
             "consensus.log.snapshot.state":
-                (ReplicatedState.ledgerLimit + RestartLedger.limit) * 1024,
+                (ReplicatedState.eventLimit + RestartHistory.limit) * 1024,
             // The entries kept before the snapshot, the newer ones, and those not committed yet.
             "consensus.log.entries":
                 configuration.tailEntriesLimit + Int(configuration.logLimit) + 64,

@@ -76,7 +76,7 @@ extension ClusterSimulation {
     private mutating func checkStopOrder(_ shard: ShardID, on index: Int) {
         guard shard.rank != .master, hosts[index].engines[shard]?.isStarted == true,
             let instance = machines[index]?.state.instance(shard.id),
-            instance.endReason?.leavesEngineSound ?? false,
+            instance.endReason?.leavesEngineHealthy ?? false,
             let master = indexOfNode[instance.nodes[0]],
             machines[index]?.credentials[nodes[master].node]?.isRevoked != true
         else { return }

@@ -40,7 +40,7 @@ extension ClusterSimulation {
     mutating func facts(
         for plan: HostPlan, launchOf group: GroupName?, on index: Int
     ) -> NodeExamination {
-        var inventory = NodeInventory.sound(address: nodes[index].address)
+        var inventory = NodeInventory.healthy(address: nodes[index].address)
         let own = hosts[index].engines.values.map(\.processID).sorted()
         let ranks = group.flatMap { machines[index]?.state.plan?.group($0)?.ranks.count } ?? 1
         // The driver may take a moment to notice that a process has ended.
@@ -50,7 +50,7 @@ extension ClusterSimulation {
         let hasWeights = !hosts[index].missingWeights.contains(plan.modelPath)
         inventory.weights =
             hasWeights
-            ? .known(.sound(at: plan.modelPath)) : .unknown(Gap(.notInstalled, plan.modelPath, ""))
+            ? .known(.healthy(at: plan.modelPath)) : .unknown(Gap(.notInstalled, plan.modelPath, ""))
         hosts[index].defect?(&inventory)
         if !isLate, hasWeights, let group, let record = machines[index]?.state.record(of: group),
             !record.hasCurrent
@@ -99,7 +99,7 @@ extension ClusterSimulation {
 
 extension NodeInventory {
     /// A host on which no check finds anything. The simulator does not model single dies.
-    fileprivate static func sound(address: String) -> NodeInventory {
+    fileprivate static func healthy(address: String) -> NodeInventory {
         var inventory = NodeInventory()
         inventory.dies = .known([])
         inventory.interfaces = [
@@ -136,7 +136,7 @@ extension DeviceHolder {
 }
 
 extension WeightsDigest {
-    fileprivate static func sound(at path: String) -> WeightsDigest {
+    fileprivate static func healthy(at path: String) -> WeightsDigest {
         WeightsDigest(
             path: path, files: [File(name: "model.safetensors", bytes: 1, fingerprint: "1")],
             configurationHash: .known("1"))

@@ -287,7 +287,7 @@ public struct ClusterSimulation {
             answers[id] = answer
             invariants.answered(id, answer)
         case .log(_, let text): if keepsTranscript { note("\(nodes[index].node): \(text)") }
-        case .ledger(let event, let isNew, let isOwn):
+        case .event(let event, let isNew, let isOwn):
             if isOwn { invariants.posts(event) }
             guard isNew, keepsTranscript else { return }
             let group = event.group?.name ?? ""

@@ -31,11 +31,11 @@ public struct Coverage: Sendable {
         }
         states += [MemberState.alive, .suspect, .dead, .left].map { "member \($0.rawValue)" }
         // In a simulation, operators never recover a cluster or use the control API. Nodes have no keys and never lie.
-        let unreached: [LedgerEvent.Kind] = [
+        let unreached: [ClusterEvent.Kind] = [
             .recovered, .ordered, .invited, .uninvited, .identified, .revoked,
         ]
-        states += LedgerEvent.Kind.allCases.filter { !unreached.contains($0) }.map {
-            "ledger \($0.rawValue)"
+        states += ClusterEvent.Kind.allCases.filter { !unreached.contains($0) }.map {
+            "event \($0.rawValue)"
         }
         return states + ["node with a snapshot", "node without a quorum", "node on probation"]
             + ["cordoned", "draining", "drained"].map { "member \($0)" }
@@ -91,8 +91,8 @@ extension ClusterSimulation {
                 coverage.add("ended \(instance.role.rawValue) \(reason.kind.rawValue)")
             }
         }
-        for kind in Set(machine.state.ledger.map(\.kind)) {
-            coverage.add("ledger \(kind.rawValue)")
+        for kind in Set(machine.state.events.map(\.kind)) {
+            coverage.add("event \(kind.rawValue)")
         }
     }
 }

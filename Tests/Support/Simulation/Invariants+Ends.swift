@@ -24,7 +24,7 @@ extension Invariants {
         case .nodeLost, .failedAfterLoss: checkIsSilent(instance, hosts: hosts, at: now)
         case .drained
         where instance.nodes.contains(where: {
-            hosts[indexOfNode[$0] ?? 0].defect != nil && state.impairment(of: $0)?.level == .fault
+            hosts[indexOfNode[$0] ?? 0].defect != nil && state.nodeFinding(of: $0)?.level == .fault
         }): return
         default: break
         }
@@ -109,7 +109,7 @@ extension Invariants {
         }
     }
 
-    /// Whether a revision has asked for another launch than this one, or for none. That revision may be undone by now.
+    /// Whether a revision has asked for another launch than this one, or for none. That revision may be rolled back by now.
     private func isChanged(_ instance: Instance, _ reason: EndReason, _ state: ReplicatedState)
         -> Bool
     {

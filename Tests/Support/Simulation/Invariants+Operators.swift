@@ -27,7 +27,7 @@ extension Invariants {
     }
 
     /// A node posts an event to the webhooks.
-    mutating func posts(_ event: LedgerEvent) {
+    mutating func posts(_ event: ClusterEvent) {
         if !posted.insert(event).inserted { broken("event \(event.sequence) is posted twice") }
     }
 
@@ -116,7 +116,7 @@ extension Invariants {
         _ action: Order, _ id: RequestID, _ question: Question
     ) {
         // These orders always leave an event. The others may change nothing, but are committed all the same.
-        let event: LedgerEvent.Content? =
+        let event: ClusterEvent.Content? =
             switch action {
             case .restart(let group, _): .restarted(group)
             case .stop(let group, _): .wanted(group, false)
@@ -126,7 +126,7 @@ extension Invariants {
         let isCommitted = committed.values.contains { entry in
             guard entry.index > question.after, entry.transaction != nil else { return false }
             return event == nil
-                || (entry.rows(of: "event") as [LedgerEvent]).contains { $0.content == event }
+                || (entry.rows(of: "event") as [ClusterEvent]).contains { $0.content == event }
         }
         if !isCommitted || !question.isFulfilled {
             broken("request \(id.value) is answered as accepted, but is not committed")

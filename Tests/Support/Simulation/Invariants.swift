@@ -65,7 +65,7 @@ struct Invariants {
     private var holders: [ShardID: NodeID] = [:]
     private var newest: [NodeID: [GroupName: Generation]] = [:]
     /// The events that a node has posted to the webhooks.
-    var posted: Set<LedgerEvent> = []
+    var posted: Set<ClusterEvent> = []
     private var stopsAsked: Set<ShardID> = []
     /// The groups that an operator has stopped or restarted. They may end for that reason.
     var touched: Set<GroupName> = []
@@ -267,7 +267,7 @@ struct Invariants {
             let record = state.record(of: failed.group)
             // The launch gate may block a generation that was never launched.
             if record.lastFailure == nil, failed.generation != record.nextGeneration {
-                broken("a revision is undone, although \(failed.group) has not failed")
+                broken("a revision is rolled back, although \(failed.group) has not failed")
             }
         } else if case .retry = state.revisions.last?.author {
             if deployment != state.wantedRevision?.deployment {

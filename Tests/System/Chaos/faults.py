@@ -1,6 +1,6 @@
 """The table of what is done to a cluster: faults, and what operators do to it on an ordinary day.
 
-Each kind says how it begins and ends, whom it may disturb, and what the ledger of restarts may say of it
+Each kind says how it begins and ends, whom it may disturb, and what the restart history may say of it
 afterwards; `chaos.py` draws from the table, and `history.py` holds the record against it. An act that could
 not be done raises `Refused`: that is a problem where nothing else went on, and may be where two faults met.
 """
@@ -25,7 +25,7 @@ FILLING_ORDERS = 100
 STOP_SECONDS, RESTART_SECONDS = 20, 2
 CLOCK_JUMPS = (-3600, -30, 30, 3600)
 
-# The causes that the ledger may record for a restart.
+# The causes that the restart history may record for a restart.
 FAILED = frozenset({"failure", "dependency"})
 CUT_OFF = frozenset({"failure", "nodeLost", "planChanged", "dependency"})
 # The cause is `byOperator` if no spare node was left and the drain was forced.
@@ -58,10 +58,10 @@ class Fault:
         self.disturbs = disturbs
         # Whether a request may fail.
         self.fails = fails
-        # The causes that the ledger may record for the restarts, and whether an operator asked for them.
+        # The causes that the restart history may record for the restarts, and whether an operator asked for them.
         self.causes = causes if disturbs != "nothing" else frozenset()
         self.ordered = ordered
-        # Whether the group of the affected shard must restart, and whether the ledger must name its rank as the
+        # Whether the group of the affected shard must restart, and whether the restart history must name its rank as the
         # first failure. If a shard hangs, rank 0 may be found silent before the hanging process is detected,
         # because the timeouts are short here but the poll interval is not.
         self.strikes = strikes or names

@@ -3,8 +3,8 @@
 The recorder writes down everything an outsider can see: what every agent says, which engine processes
 exist, what a client got. The invariants at the end are sentences about that record. Each looks at one thing
 after the other and yields, for each, what is wrong with it as text, or None: so it is known how much was
-looked at, and an invariant that saw nothing does not pass for one that held. What must be true of the ledger of
-restarts is in `ledger.py`.
+looked at, and an invariant that saw nothing does not pass for one that held. What must be true of the history of
+restarts is in `restart_history.py`.
 """
 
 import bisect
@@ -12,7 +12,7 @@ import collections
 import itertools
 from typing import NamedTuple
 
-from ledger import RestartLedger
+from restart_history import RestartHistory
 
 
 class Round(NamedTuple):
@@ -30,16 +30,16 @@ class Round(NamedTuple):
     after: frozenset
     # The kinds of the faults in the round.
     kinds: tuple = ()
-    # The restarts that the ledger recorded during the round: (group, ended generation).
+    # The restarts that the restart history recorded during the round: (group, ended generation).
     restarts: tuple = ()
-    # The causes that the ledger may record for them, and whether an operator asked for them.
+    # The causes that the restart history may record for them, and whether an operator asked for them.
     causes: frozenset = frozenset()
     ordered: bool = False
-    # If only one shard was affected and its group must restart: (group, node, rank). Also, whether the ledger must
+    # If only one shard was affected and its group must restart: (group, node, rank). Also, whether the restart history must
     # name this rank as the first failure.
     struck: tuple = None
     names: bool = False
-    # Whether all times in the ledger come from the same clock, and no fault set this clock.
+    # Whether all times in the restart history come from the same clock, and no fault set this clock.
     one_clock: bool = False
 
 
@@ -71,7 +71,7 @@ class History:
         self.leaders = collections.defaultdict(set)
         self.plans = Comparison()
         self.events = Comparison()
-        self.restarts = RestartLedger()
+        self.restarts = RestartHistory()
 
     # Observations
 
@@ -111,7 +111,7 @@ class History:
         """Every sentence, how many things were looked at, and what is wrong with some."""
         invariants = (
             self.no_term_has_two_leaders, self.no_epoch_has_two_plans,
-            self.all_agents_have_the_same_ledger, self.generations_rise,
+            self.all_agents_have_the_same_events, self.generations_rise,
             self.no_rank_of_a_generation_runs_twice, self.no_node_runs_two_generations_of_a_group,
             self.a_fault_restarts_no_other_group, self.nothing_restarts_between_faults,
             self.a_lost_agent_costs_no_request, self.every_answer_is_that_of_the_placement)
@@ -133,7 +133,7 @@ class History:
     def no_epoch_has_two_plans(self):
         yield from self.plans
 
-    def all_agents_have_the_same_ledger(self):
+    def all_agents_have_the_same_events(self):
         yield from self.events
 
     def generations_rise(self):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Each invariant of history.py and ledger.py is found broken in the smallest history that breaks it, and only
+"""Each invariant of history.py and restart_history.py is found broken in the smallest history that breaks it, and only
 there."""
 
 import unittest
@@ -91,11 +91,11 @@ class HistoryTests(unittest.TestCase):
             history.saw_plan("node-2", plan(1, "node-2"))
         self.assertEqual(broken(build), ["no epoch has two plans"])
 
-    def test_ledgers_that_differ(self):
+    def test_events_that_differ(self):
         def build(history):
             history.saw_events("node-1", [event(1, "launched", "prefill-0", 1)])
             history.saw_events("node-2", [event(1, "launched", "decode-0", 1)])
-        self.assertEqual(broken(build), ["all agents have the same ledger"])
+        self.assertEqual(broken(build), ["all agents have the same events"])
 
     def test_a_launch_before_the_end_of_the_last(self):
         def build(history):
@@ -160,7 +160,7 @@ class HistoryTests(unittest.TestCase):
         self.assertEqual(broken(build), [])
 
 
-class LedgerTests(unittest.TestCase):
+class RestartHistoryTests(unittest.TestCase):
     def test_a_restart_as_it_should_be_breaks_nothing(self):
         self.assertEqual(broken(restart), [])
 

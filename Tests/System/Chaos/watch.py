@@ -8,7 +8,7 @@ from faults import AgentEnded
 from history import History
 from lab import Client, LabError, poll
 
-# The time until all agents must have the same ledger after the cluster is steady.
+# The time until all agents must have the same restart history after the cluster is steady.
 AGREEMENT_SECONDS = 10
 STEADY_ANSWERS, ANSWER_SECONDS = 5, 3
 MOST_VOTERS = 5
@@ -48,19 +48,19 @@ class Watch:
                 self.client.url = best
 
     def compare_agents(self):
-        """Reads what every agent has of plan and ledgers; the restarts that are new."""
-        ledgers = []
+        """Reads what every agent has of plan, events and restarts; the restarts that are new."""
+        histories = []
 
         def are_whole():
-            ledgers[:] = [node.document("restarts").get("restarts") for node in self.cluster.nodes]
-            if ledgers[0] is None or any(ledger != ledgers[0] for ledger in ledgers):
+            histories[:] = [node.document("restarts").get("restarts") for node in self.cluster.nodes]
+            if histories[0] is None or any(records != histories[0] for records in histories):
                 return False
-            last = {record["group"]: record for record in ledgers[0]}
+            last = {record["group"]: record for record in histories[0]}
             return all(record["ready_at"] for record in last.values())
         if not poll(are_whole, AGREEMENT_SECONDS, 0.1):
             self.history.restarts.saw_disagreement(
-                "all serves, and the ledgers of restarts differ or tell of one that goes on: "
-                f"{[ledger and ledger[-3:] for ledger in ledgers]}")
+                "all serves, and the restart histories differ or tell of one that goes on: "
+                f"{[records and records[-3:] for records in histories]}")
         new = []
         for node in self.cluster.nodes:
             if (plan := node.document("plan")):

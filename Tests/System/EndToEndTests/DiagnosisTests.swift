@@ -91,7 +91,7 @@ extension EndToEnd {
                 """
             try TestCluster.run(settings) { cluster in
                 var told: JSONValue?
-                let status = try cluster.wait(for: "the verdict to be what CANN says") {
+                let status = try cluster.wait(for: "the diagnosis to be what CANN says") {
                     guard $0.groups.first?.generation == 2 else { return false }
                     let (_, text) = try cluster.ask(cluster.nodes[1], ["why", "mixed-0", "--json"])
                     told = try JSONValue(parsing: text)["last_failure"]?["diagnosis"]

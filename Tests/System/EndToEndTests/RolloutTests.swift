@@ -125,7 +125,7 @@ extension EndToEnd {
         }
 
         @Test
-        func `a change whose group does not start is undone, and the old groups keep serving`()
+        func `a change whose group does not start is rolled back, and the old groups keep serving`()
             throws
         {
             var settings = ClusterSettings()
@@ -158,7 +158,7 @@ extension EndToEnd {
                 try Files.replace(path, with: Array(broken.utf8))
                 let applied = try cluster.ask(cluster.nodes[2], ["apply", path])
                 #expect(applied.code == 1, "\(applied.output)")
-                for part in ["revision 2 is undone", "What failed first", "logs decode-0.g2."] {
+                for part in ["revision 2 is rolled back", "What failed first", "logs decode-0.g2."] {
                     #expect(applied.output.contains(part), "\(part): \(applied.output)")
                 }
                 let undo = try cluster.ask(cluster.nodes[3], ["apply", "--undo"])
@@ -166,7 +166,7 @@ extension EndToEnd {
                 let after = try cluster.status(cluster.nodes[3])
                 #expect(after.isReady && after.launches == before.launches)
                 #expect(
-                    after.notes.contains { $0.hasPrefix("revision 2 is undone") }, "\(after.notes)")
+                    after.notes.contains { $0.hasPrefix("revision 2 is rolled back") }, "\(after.notes)")
                 let why = try cluster.ask(cluster.nodes[3], ["why", "decode-0"])
                 #expect(why.output.contains("Generation 2 ended"), "\(why.output)")
                 let log = try cluster.ask(cluster.nodes[3], ["logs", "decode-0.g2.r0"])

@@ -207,17 +207,17 @@ struct DoctorAnswers: Codable {
     var facts: NodeExamination
     var reach = Reachability()
 
-    init() throws { facts = try ToolOutput.sound.get() }
+    init() throws { facts = try ToolOutput.healthy.get() }
 
-    /// Compares the node with a sound one, as the doctor and the launch gate do.
+    /// Compares the node with a healthy one, as the doctor and the launch gate do.
     func diagnose() throws {
         let (node, other) = (NodeID("a"), NodeID("b"))
-        let sound = try DoctorAnswers()
+        let healthy = try DoctorAnswers()
         let diagnosis = DoctorReport(
             of: ClusterExamination(
                 nodes: [
                     ExaminedNode(node, .examined(facts)),
-                    ExaminedNode(other, .examined(sound.facts)),
+                    ExaminedNode(other, .examined(healthy.facts)),
                 ],
                 dials: reach.dials, pings: reach.pings))
         _ = diagnosis.gate().map(\.text)

@@ -21,7 +21,7 @@ extension FuzzTarget {
     static let http = FuzzTarget(
         name: "http",
         decoders: [
-            FuzzedDecoder("request", texts: soundRequests) { try serve(request($0)) },
+            FuzzedDecoder("request", texts: validRequests) { try serve(request($0)) },
             FuzzedDecoder(
                 name: "connection",
                 seeds: {
@@ -43,8 +43,8 @@ extension FuzzTarget {
                     fatalError("an unknown client has the role \(caller.role)")
                 }
             },
-            FuzzedDecoder("metrics", texts: { [soundMetrics] }, read: readMetrics),
-            FuzzedDecoder("loads", texts: { [soundLoads] }) {
+            FuzzedDecoder("metrics", texts: { [validMetrics] }, read: readMetrics),
+            FuzzedDecoder("loads", texts: { [validLoads] }) {
                 guard let signs = EngineSigns(loads: Array($0.utf8)) else {
                     throw JSONMismatch("loads")
                 }
@@ -55,7 +55,7 @@ extension FuzzTarget {
             },
             FuzzedDecoder(
                 "workers",
-                texts: { [#"{"workers":[{"id":"1","url":"http://a:1"}]}"#, soundMetrics] }
+                texts: { [#"{"workers":[{"id":"1","url":"http://a:1"}]}"#, validMetrics] }
             ) {
                 let response = HTTPResponse.text($0)
                 var router = RouterMachine(at: .zero)
@@ -73,7 +73,7 @@ private func request(_ text: String) -> [UInt8] {
     return Array(line) + Array(head.utf8) + Array(body)
 }
 
-private func soundRequests() throws -> [String] {
+private func validRequests() throws -> [String] {
     let deployment = OrderBody(deployment: ServingCluster.start.simulation.configuration.deployment)
     let questions = """
         /metrics /v1/status?confirmed=true /v1/members /v1/plan /v1/deployment?before=true /v1/restarts
@@ -169,16 +169,16 @@ private final class SimulatedAgent: ControlSource {
     ) { completion(DoctorReport(of: ClusterExamination(nodes: []))) }
 }
 
-private let soundMetrics = SGLang.Metric.allCases.flatMap(\.names).map { name in
+private let validMetrics = SGLang.Metric.allCases.flatMap(\.names).map { name in
     let labels = #"tp_rank="0",dp_rank="1",worker_url="http://a:1\"""#
     return (name.hasSuffix("}") ? "\(name.dropLast())," : "\(name){") + labels + "} 40.5\n"
 }.joined()
 
-private let soundLoads = """
-    {"loads":[\(Array(repeating: soundRank, count: 2).joined(separator: ",\n"))]}
+private let validLoads = """
+    {"loads":[\(Array(repeating: validRank, count: 2).joined(separator: ",\n"))]}
     """
 
-private let soundRank = """
+private let validRank = """
     {"num_running_reqs":0,"num_waiting_reqs":2,"num_used_tokens":3,"queues":{"waiting":0,"prealloc_ready":0},
     "disaggregation":{"prefill_inflight_queue_reqs":1,"decode_transfer_queue_reqs":1,"decode_prealloc_queue_reqs":1},
     "total_prefill_uncached_tokens":7,"decode_moments":[4.0]}

@@ -25,10 +25,10 @@ extension FuzzTarget {
         name: "log-files",
         decoders: [
             FuzzedDecoder(
-                name: "write-ahead-log", seeds: { try soundRecords().map(logFile) },
+                name: "write-ahead-log", seeds: { try validRecords().map(logFile) },
                 read: startFromLog),
             FuzzedDecoder(
-                name: "log-records", seeds: { try soundRecords().map(\.encoded) },
+                name: "log-records", seeds: { try validRecords().map(\.encoded) },
                 read: { try startFromLog(logFile([WriteAheadLogRecord](decoding: $0))) }),
             FuzzedDecoder(
                 "identity",
@@ -44,11 +44,11 @@ extension FuzzTarget {
 
     static let engineLogs = FuzzTarget(
         name: "engine-logs",
-        decoders: [FuzzedDecoder(name: "engine-log", seeds: soundEngineLogs, read: readEngineLog)])
+        decoders: [FuzzedDecoder(name: "engine-log", seeds: validEngineLogs, read: readEngineLog)])
 }
 
 /// The log of a node: with a snapshot and a later write, and from the beginning.
-private func soundRecords() throws -> [[WriteAheadLogRecord]] {
+private func validRecords() throws -> [[WriteAheadLogRecord]] {
     let cluster = ServingCluster.start
     let machine = try cluster.machine(1)
     let raft = machine.consensus
@@ -129,7 +129,7 @@ struct ShimFiles: Codable {
 }
 
 /// The samples of the known faults, each after the lines of a load.
-private func soundEngineLogs() -> [[UInt8]] {
+private func validEngineLogs() -> [[UInt8]] {
     let beginning = """
         [2026-11-24 19:05:28 PP0 TP3] server_args=ServerArgs(mem_fraction_static=0.85)
         [2026-11-24 19:05:29.120 TP3] Load weight begin. avail mem=60.8 GB

@@ -11,7 +11,7 @@ extension FuzzTarget {
     static let yaml = FuzzTarget(
         name: "yaml",
         decoders: [
-            FuzzedDecoder("agent.yaml", texts: soundConfigurations, read: readConfiguration),
+            FuzzedDecoder("agent.yaml", texts: validConfigurations, read: readConfiguration),
             FuzzedDecoder(
                 "profile",
                 texts: {
@@ -23,7 +23,7 @@ extension FuzzTarget {
 }
 
 /// The reference file, and the same with each of its optional parts.
-private func soundConfigurations() -> [String] {
+private func validConfigurations() -> [String] {
     let required = ConfigurationReference.text.split(separator: "\n").filter { !$0.hasPrefix("#") }
     let text = required.joined(separator: "\n") + "\n"
     return [text] + ConfigurationReference.parts.map { text + $0.lines.joined(separator: "\n") }

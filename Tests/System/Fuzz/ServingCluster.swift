@@ -72,7 +72,7 @@ struct ServingCluster {
             guard let machine = simulation.machines[index] else { continue }
             let status = machine.status(at: simulation.now, wall: simulation.wall(of: index))
             _ = ProblemsAnswer(status)
-            _ = RestartsAnswer(machine.state.restartLedger)
+            _ = RestartsAnswer(machine.state.restartHistory)
             _ = machine.planExplanation?.sentences
             _ = machine.hostPlan()
             _ = machine.metricsSources

@@ -1,5 +1,5 @@
 // The output of npu-smi and hccn_tool, through the inventory and the doctor. One question gets the input as its answer,
-// and all others get a sound answer.
+// and all others get a healthy answer.
 
 import Base
 import Doctor
@@ -36,28 +36,28 @@ extension FuzzTarget {
 
 /// Replaces both tools.
 struct ToolOutput: ToolQuestions {
-    /// The argument that tells a question from the others, the fixtures with its answers, and the sound one of them.
-    static let questions: [(word: String, files: String, sound: String)] = [
+    /// The argument that tells a question from the others, the fixtures with its answers, and the healthy one of them.
+    static let questions: [(word: String, files: String, healthy: String)] = [
         ("-l", "list", "list-a3"), ("-m", "map", "map-a2"), ("spod-info", "spod", "spod-info"),
         ("health", "health", "health-die-ok"), ("ecc", "ecc", "ecc-a3"),
         ("-vnic", "vnic", "vnic-up"), ("-tls", "tls", "tls-off"), ("-link", "link", "link-down"),
         ("-net_health", "net", "net-health"), ("info", "info", "info-a3-25"),
     ]
 
-    private static let soundAnswers = Result {
+    private static let healthyAnswers = Result {
         try ToolOutput(
-            answers: questions.map { ($0.word, try Repository.fixtures($0.sound).joined()) },
+            answers: questions.map { ($0.word, try Repository.fixtures($0.healthy).joined()) },
             tableOfA2: Repository.fixtures("info-a2").joined())
     }
 
-    static let sound = Result { try examination(answering: "", with: "") }
+    static let healthy = Result { try examination(answering: "", with: "") }
 
     private var answers: [(word: String, text: String)]
     /// The agent asks for the map of chips only after such a table.
     private let tableOfA2: String
 
     static func examination(answering word: String, with text: String) throws -> NodeExamination {
-        var tool = try soundAnswers.get()
+        var tool = try healthyAnswers.get()
         if word == "-m" { tool.answers.insert(("info", tool.tableOfA2), at: questions.count - 1) }
         tool.answers = tool.answers.map { $0.word == word ? (word, text) : $0 }
         var inventory = NodeInventory()
@@ -84,7 +84,7 @@ struct ToolOutput: ToolQuestions {
 
 /// Each parser of a file of the host, and of the other tools, gets the text.
 private func readHostFile(_ text: String) {
-    _ = try? HCCNOutput.ping(text).isSound
+    _ = try? HCCNOutput.ping(text).isHealthy
     _ = HCCNOutput.configuredAddresses(text)
     _ = try? PacketFilter.nftables(text)
     _ = try? PacketFilter.iptables(text)

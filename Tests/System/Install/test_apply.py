@@ -267,7 +267,7 @@ class LateKey(Cluster):
         self.apply()
         self.edit("# api_key_file:", "api_key_file:")
         broken = self.read("agent.yaml").replace("0.05}", "0.05, GLM_REHEARSAL_FAULT: 'crash-after:0'}")
-        self.glm("apply", self.write("broken.yaml", broken), "-y", code=1, says=["is undone"])
+        self.glm("apply", self.write("broken.yaml", broken), "-y", code=1, says=["is rolled back"])
         wait_for("the key after the rollback", lambda: "status 401" in (chat(URL).error or ""))
         self.apply()
         self.glm("apply", "--revision", "1", "-y", code=1, says=["removes or changes the `--api-key`"])

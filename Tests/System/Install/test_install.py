@@ -105,7 +105,7 @@ class ServingCluster(NodesTest):
         self.glm("upgrade", "-y", self.archive("3", program=b"\x7fELF\0"), code=1, says=["does not start here"])
         self.assertEqual(self.agents(), agents)
 
-    def test_an_upgrade_is_undone_on_all_nodes_if_the_last_agent_hangs(self):
+    def test_an_upgrade_is_rolled_back_on_all_nodes_if_the_last_agent_hangs(self):
         before = self.everywhere(INSTALLED)
         self.fail_start(self.nodes[3], "grep -q agent-4-linux /usr/local/bin/glm-agent", "exec sleep 600")
         self.glm("upgrade", "-y", "--timeout", "30s", self.archive("4"), code=1,
@@ -114,7 +114,7 @@ class ServingCluster(NodesTest):
         for node in self.nodes:
             node.sh(f"cmp /proc/{node.agent()}/exe /usr/local/bin/glm-agent")
 
-    def test_an_upgrade_is_undone_by_the_node_itself_if_the_operator_is_gone(self):
+    def test_an_upgrade_is_rolled_back_by_the_node_itself_if_the_operator_is_gone(self):
         node = self.nodes[1]
         before = node.sh(INSTALLED)
         self.fail_start(node, "grep -q agent-5-linux /usr/local/bin/glm-agent")
@@ -182,9 +182,9 @@ class ServingCluster(NodesTest):
         file = self.write("new.yaml", CONFIGURATION + "warm_weights: false\n# HF_TOKEN: abcdefgh\n")
         self.assertNotIn("abcdefgh", self.glm("apply", file, "--dry-run", "--exit-code", code=3, says=["HF_TOKEN: <secret>"]))
 
-    def test_apply_is_undone_if_the_agent_runs_but_finds_no_majority(self):
+    def test_apply_is_rolled_back_if_the_agent_runs_but_finds_no_majority(self):
         before, file = self.everywhere(INSTALLED), self.write("new.yaml", CONFIGURATION + "peer_port: 7700\n")
-        output = self.glm("apply", "-y", "--timeout", "20s", file, code=1, says=["the change was undone"])
+        output = self.glm("apply", "-y", "--timeout", "20s", file, code=1, says=["the change was rolled back"])
         self.assertRegex(output, r"ends with:\n +\d{4}-")
         self.assertEqual(self.everywhere(INSTALLED), before)
 

@@ -1,4 +1,4 @@
-"""A deployment that has never worked must not look sound. The agents must not restart it, or close its address."""
+"""A deployment that has never worked must not look healthy. The agents must not restart it, or close its address."""
 
 import time
 import unittest

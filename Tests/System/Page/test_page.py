@@ -103,7 +103,7 @@ class Page(unittest.TestCase):
 
     def test_a_busy_cluster_is_shown_by_a_follower(self):
         self.open(next(node for node in self.urls if node != self.status["leader"]))
-        expect(self.find("#verdict")).to_have_text("✓ Serving")
+        expect(self.find("#headline")).to_have_text("✓ Serving")
         expect(self.find("#service")).to_contain_text(re.compile("1 of 1 prefill group.*Outages: .*failed or aborted requests: "))
         expect(self.find("#group-router")).to_contain_text(self.status["routers"][0]["url"])
         expect(self.find("#group-decode-0 .node b")).to_have_text(["node-3", "node-4"])
@@ -116,7 +116,7 @@ class Page(unittest.TestCase):
             expect(self.find(".chain li")).to_have_count(5)
             expect(self.find(".chain > .warning")).to_have_text(re.compile("waiting for prefill.*bottleneck"))
             expect(self.find("#traffic .sentence")).to_contain_text("for prefill")
-            expect(self.find("#verdict")).to_have_text("▲ Serving, but slow")
+            expect(self.find("#headline")).to_have_text("▲ Serving, but slow")
             expect(self.find("#time_to_first_token_seconds .warning")).to_have_count(1)
             expect(self.find("#time_per_token_seconds")).to_contain_text("published: 55.2 ms")
             # The line gains one point at each update. Deploy/Guide/page.png is the upper part of this screenshot.
@@ -150,7 +150,7 @@ class Page(unittest.TestCase):
         expect(self.find("#problem-decode-0 .sentence")).to_have_text(sentences)
         expect(self.find("#group-decode-0 .sentence")).to_have_text([sentences[0]] * 2)
         expect(self.find("#node-node-3-decode-0 .die.error")).to_have_text("✕")
-        expect(self.find("#verdict")).to_have_text("✕ Not serving")
+        expect(self.find("#headline")).to_have_text("✕ Not serving")
         expect(self.find("#service")).to_contain_text(re.compile("no decode group answers.*a failure; service waits for an operator"))
         self.assertEqual(self.probes("node-1"), [200, 503])
         expect(self.find("#events .warning", has_text="▲ failed")).to_have_count(1)

@@ -131,7 +131,7 @@ def large_model():
 
 
 def launch_gate():
-    """The host cache is too large, so that no engine starts even with a sound model. The real SGLang has the version of a
+    """The host cache is too large, so that no engine starts even with an intact model. The real SGLang has the version of a
     vendor's build. The preflight reaches the model only if the parser has led to a new name for --cuda-graph-bs."""
     unknown = (GPT2 / "config.json").read_bytes().replace(b'"gpt2"', b'"of_tomorrow"')
     with model({"config.json": unknown}) as directory, Cluster(Loopback(1)) as cluster:

@@ -28,7 +28,7 @@ from lab.traffic import any_question, at_once, tokenizer_wave
 KINDS = ["burst", "long-prompts", "wave", "retraction", "cancels", "grammars", "choices", "refusals", "full-queue"]
 REHEARSAL_KINDS = ["burst", "long-prompts", "cancels"]
 TOKEN_SECONDS, PASS_SECONDS, TIMEOUT = 0.15, 2, 400
-# The agents need some time for their verdict about the last traffic.
+# The agents need some time for their analysis of the last traffic.
 LAST_SECONDS = 20
 FAILED_TRANSFER = re.compile(r"KVTransferError|cache-transfer|transfer.*fail|fail.*transfer", re.I)
 FULL_QUEUE = re.compile(r"status 429|queue is full")

@@ -115,8 +115,8 @@ import WireProtocol
             log.agree(.members(.remove(other.node, isForced: true)))
         }
         func removes() -> Bool {
-            var (roster, steps) = (RosterReconciler(), StepQueue())
-            roster.reconcileParticipants(
+            var (roster, steps) = (RosterUpdater(), StepQueue())
+            roster.step(
                 ClusterKnowledge(log.view, term: log.consensus.term), steps: &steps)
             return steps.take().contains {
                 if case .change(.remove(node)) = $0 { true } else { false }

@@ -12,8 +12,8 @@ import WireProtocol
 @testable import Simulation
 
 @Suite struct DependencyTests {
-    private func events(_ cluster: Cluster, of group: String) throws -> [LedgerEvent] {
-        try cluster.machine(0).state.ledger.filter { $0.group?.name == group }
+    private func events(_ cluster: Cluster, of group: String) throws -> [ClusterEvent] {
+        try cluster.machine(0).state.events.filter { $0.group?.name == group }
     }
 
     /// The time from the end of a group's first generation to the launch of its second.

@@ -44,7 +44,7 @@ import Testing
             #expect(told.kind == "npu-memory" && told.rank == NodeRank(1), "seed \(seed)")
             #expect(told.node.name == cluster.name(index) && told.die == 3, "seed \(seed)")
         }
-        let ended = try cluster.machine(0).state.ledger.filter { $0.kind == .ended }
+        let ended = try cluster.machine(0).state.events.filter { $0.kind == .ended }
         #expect(ended.first?.text.contains("first: rank 1 on") == true)
     }
 
@@ -68,7 +68,7 @@ import Testing
         cluster.wait {
             (try? $0.group("prefill-0", by: 0).lastFailure?.diagnosis?.kind) == "EI0016"
         }
-        let kinds = try cluster.machine(0).state.ledger.filter { $0.group?.name == "prefill-0" }
+        let kinds = try cluster.machine(0).state.events.filter { $0.group?.name == "prefill-0" }
         #expect(kinds.contains { $0.kind == .diagnosed })
         cluster.settle()
     }

@@ -41,7 +41,7 @@ import WireProtocol
         for index in cluster.indices {
             cluster.wait { (try? self.cordon($0, drained, seenFrom: index)) == .drained }
         }
-        let record = try cluster.machine(spare).state.restartLedger.last(of: GroupName("decode-0"))
+        let record = try cluster.machine(spare).state.restartHistory.last(of: GroupName("decode-0"))
         #expect(record?.isOrdered == true)
         #expect(
             record?.reason
@@ -167,13 +167,13 @@ import WireProtocol
         #expect(try order(&cluster, owner, .force, of: cluster.follower).isAccepted)
         cluster.wait { (try? $0.group("prefill-0", by: spare).generation) == 2 }
         cluster.settle()
-        let ledger = try cluster.machine(spare).state.restartLedger
+        let history = try cluster.machine(spare).state.restartHistory
         #expect(
-            ledger.last(of: GroupName("prefill-0"))?.reason
+            history.last(of: GroupName("prefill-0"))?.reason
                 == .drained(
                     RankPlace(.master, on: NodeID(cluster.name(owner)))))
         for name in ["prefill-1", "decode-0"] {
-            #expect(ledger.last(of: GroupName(name))?.reason == .planChanged)
+            #expect(history.last(of: GroupName(name))?.reason == .planChanged)
         }
     }
 
@@ -191,12 +191,12 @@ import WireProtocol
         #expect(try order(&cluster, 2, .drain, of: asked).isAccepted)
         cluster.wait { $0.processes(of: "prefill-2").isDisjoint(with: prefill) }
 
-        let ledger = try cluster.machine(asked).state.ledger
-        let serves = ledger.first {
+        let events = try cluster.machine(asked).state.events
+        let serves = events.first {
             $0.kind == .ready && $0.group == GroupName("prefill-3")
                 && $0.generation == Generation(3)
         }
-        let ended = ledger.first { $0.kind == .retired && $0.group == GroupName("prefill-2") }
+        let ended = events.first { $0.kind == .retired && $0.group == GroupName("prefill-2") }
         #expect(try #require(serves).sequence < #require(ended).sequence, "\(cluster.story)")
     }
 

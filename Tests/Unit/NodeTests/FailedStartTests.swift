@@ -38,7 +38,7 @@ import WireProtocol
         let group = try waitUntilFailed(&cluster)
         #expect(group.generation == 2 && group.lastFailure?.node == "node-4")
         #expect(group.why.contains("repeated failures on node-4, and no other node"))
-        #expect(try cluster.machine(1).state.ledger.count { $0.kind == .failed } == 1)
+        #expect(try cluster.machine(1).state.events.count { $0.kind == .failed } == 1)
         #expect(try cluster.group("prefill-0", by: 1).generation == 1)
 
         #expect(try cluster.ask(1, .propose(.uncordon(NodeID("node-4")))).isAccepted)
@@ -54,7 +54,7 @@ import WireProtocol
         let group = try cluster.group("decode-0", by: 1)
         #expect(group.generation == 3)
         #expect(group.lastFailure?.restartRule?.contains("Another node is tried") == true)
-        #expect(try !cluster.machine(1).state.ledger.contains { $0.kind == .failed })
+        #expect(try !cluster.machine(1).state.events.contains { $0.kind == .failed })
         #expect(try cluster.status(1).members[3].taints.map(\.cause) == [.failures])
 
         #expect(try cluster.ask(1, .propose(.uncordon(NodeID("node-4")))).isAccepted)
@@ -85,7 +85,7 @@ import WireProtocol
         #expect(try !cluster.nodes(of: "decode-0").contains(5))
     }
 
-    @Test func `the failure of an undone revision does not count against the one in force`() throws
+    @Test func `the failure of a rolled-back revision does not count against the one in force`() throws
     {
         var state = try settledState()
         var changed = try #require(state.deployment)

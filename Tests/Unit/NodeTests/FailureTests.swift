@@ -20,7 +20,7 @@ import WireProtocol
         cluster.settle()
         #expect(cluster.processes(outside: "prefill-1") == others)
         #expect(try cluster.group("prefill-1", by: 0).restarts == 1)
-        let causes = try cluster.machine(0).state.ledger.filter { $0.kind == .ended }
+        let causes = try cluster.machine(0).state.events.filter { $0.kind == .ended }
         #expect(causes.count == 1)
         let lost = try cluster.nodes(of: "prefill-1")[1]
         let text = try #require(causes.first?.text)

@@ -107,7 +107,7 @@ import Testing
         cluster.wait { $0.processes.isDisjoint(with: running) }
     }
 
-    @Test mutating func `a change that waits for its weights is undone if a group must restart`()
+    @Test mutating func `a change that waits for its weights is rolled back if a group must restart`()
         throws
     {
         let prefill = cluster.processes(of: "prefill-0")

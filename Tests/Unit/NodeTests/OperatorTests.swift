@@ -44,7 +44,7 @@ import WireProtocol
         cluster.simulation.give(
             .frame(message.frame, from: NodeID(cluster.name(sender))), to: leader)
         cluster.pass(.seconds(5))
-        let asked = try cluster.machine(sender).state.ledger.compactMap(\.askedBy)
+        let asked = try cluster.machine(sender).state.events.compactMap(\.askedBy)
         #expect(asked == [Requester(name: "user bob", node: NodeID(cluster.name(sender)))])
     }
 

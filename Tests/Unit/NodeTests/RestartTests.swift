@@ -47,7 +47,7 @@ import WireProtocol
         cluster.simulation.crashAgent(index)
         cluster.simulation.startAgent(index)
         cluster.settle()
-        #expect(try !cluster.machine(index).state.ledger.isEmpty)
+        #expect(try !cluster.machine(index).state.events.isEmpty)
         #expect(told(cluster, "deployed") == 1 && told(cluster, "launched") == launches)
         try cluster.killShard("decode-0", rank: 0)
         cluster.wait { told($0, "launched") == launches + 1 }

@@ -129,7 +129,7 @@ import WireProtocol
         let state = try cluster.machine(leader).state
         #expect(!state.roster.contains(node.node))
         #expect(state.groups.count == OrphanGenerations.groupLimit)
-        #expect(!state.ledger.contains { $0.kind == .ordered })
+        #expect(!state.events.contains { $0.kind == .ordered })
     }
 
     @Test func `a node cannot make another node run many examinations at once`() throws {
@@ -227,6 +227,6 @@ import WireProtocol
         #expect(
             worker.currentReport[shard]?.reason?.text.contains("does not allow `sh -c id`") == true)
         #expect(worker.hostPlan().shards.isEmpty && worker.deployment == nil)
-        #expect(worker.hostPlan().objection != nil)
+        #expect(worker.hostPlan().allowanceRefusal != nil)
     }
 }

@@ -123,10 +123,10 @@ import Testing
 }
 
 extension Cluster {
-    /// The events about the service in the ledger of the leader.
-    fileprivate var serviceEvents: [LedgerEvent.Kind] {
-        let ledger = leader.flatMap { simulation.machines[$0]?.state.ledger } ?? []
-        let kinds: [LedgerEvent.Kind] = [.notServing, .serving, .reduced, .restored]
-        return ledger.map(\.kind).filter { kinds.contains($0) }
+    /// The events about the service in the event list of the leader.
+    fileprivate var serviceEvents: [ClusterEvent.Kind] {
+        let events = leader.flatMap { simulation.machines[$0]?.state.events } ?? []
+        let kinds: [ClusterEvent.Kind] = [.notServing, .serving, .reduced, .restored]
+        return events.map(\.kind).filter { kinds.contains($0) }
     }
 }

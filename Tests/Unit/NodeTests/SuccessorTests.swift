@@ -55,7 +55,7 @@ import Testing
     }
 
     private func loads(_ cluster: Cluster) throws -> Int {
-        try cluster.machine(0).state.ledger.count {
+        try cluster.machine(0).state.events.count {
             $0.kind == .launched && $0.group?.role?.isEngine == true
         }
     }
@@ -90,7 +90,7 @@ import Testing
     }
 
     @Test(arguments: ["change decode", "weights", "change prefill"])
-    func `a revision that does not start is undone, and the old one never stops serving`(
+    func `a revision that does not start is rolled back, and the old one never stops serving`(
         text: String
     ) throws {
         let failing = text == "change prefill" ? "prefill-0" : "decode-0"
@@ -208,7 +208,7 @@ import Testing
         keepServing(&cluster)
     }
 
-    @Test func `a change with which the only router does not start is undone`() throws {
+    @Test func `a change with which the only router does not start is rolled back`() throws {
         var cluster = try settled(.onePrefill, nodes: 4) {
             $0.failsAtStart = { $0.group.name == "router" && $0.generation == Generation(2) }
         }
@@ -244,8 +244,8 @@ import Testing
         var cluster = try settled(.onePrefill, nodes: 6)
         #expect(try cluster.ask(0, .propose(.scale([RoleCount(.prefill, groups: 2)]))).isAccepted)
         keepServing(&cluster)
-        let ledger = try cluster.machine(0).state.ledger
-        #expect(ledger.contains { $0.kind == .admitted && $0.group == GroupName("prefill-1") })
+        let events = try cluster.machine(0).state.events
+        #expect(events.contains { $0.kind == .admitted && $0.group == GroupName("prefill-1") })
     }
 
     @Test func `a group that finishes its requests gives way if the service needs its nodes`()

@@ -100,7 +100,7 @@ extension Cluster {
                     "it is useless as a spare: HCCL: 2, while most have 1"
                 ])
         #expect(try cluster.cost(.decode) == "outage 0")
-        #expect(try cluster.machine(0).state.ledger.count { $0.kind == .impaired } == 1)
+        #expect(try cluster.machine(0).state.events.count { $0.kind == .impaired } == 1)
         try cluster.survey(4, nil)
         #expect(try cluster.taints(of: 4).isEmpty && cluster.cost(.decode) == "full 1")
     }

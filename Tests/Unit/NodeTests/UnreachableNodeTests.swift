@@ -112,7 +112,7 @@ import WireProtocol
         let processes = cluster.processes
         cluster.simulation.pause(leader, for: .seconds(30))
         cluster.pass(.seconds(60))
-        let lost = try cluster.machine(leader).state.ledger.filter { $0.kind == .lost }
+        let lost = try cluster.machine(leader).state.events.filter { $0.kind == .lost }
         #expect(lost.isEmpty, "\(lost)")
         #expect(cluster.processes == processes)
     }

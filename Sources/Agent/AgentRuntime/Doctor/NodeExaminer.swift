@@ -286,6 +286,6 @@ extension FabricProbe {
         }
         self.init(
             from: node, die: DieID(target.die), to: target.node, address: target.address,
-            isSound: fact.map(\.isSound), text: text ?? "")
+            isSound: fact.map(\.isHealthy), text: text ?? "")
     }
 }

@@ -44,7 +44,7 @@ final class Preflights {
     func prepare(_ plan: @escaping ((LaunchSpec, EngineKind) -> Dialect?) -> HostPlan) {
         let wanted = plan { _, _ in nil }
         let keys = wanted.engines.map { key($0, wanted.engine) }
-        guard wanted.hasPreflight, wanted.objection == nil,
+        guard wanted.hasPreflight, wanted.allowanceRefusal == nil,
             keys != prepared || retryAt.map({ $0 <= examiner.loop.now }) == true,
             let first = wanted.engines.first
         else { return }
@@ -52,7 +52,7 @@ final class Preflights {
         software.sourceScripts(of: first, wanted.engine) { [self] in
             software.find(for: first, wanted.engine) { [self] _ in
                 let translated = plan(software.dialect)
-                guard translated.objection == nil else { return }
+                guard translated.allowanceRefusal == nil else { return }
                 translated.engines.gatherInTurn(
                     { [self] (spec, done: @escaping (Int) -> Void) in
                         run(spec, translated.engine) { [self] faults, age in

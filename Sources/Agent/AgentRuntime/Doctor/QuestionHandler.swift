@@ -25,8 +25,8 @@ struct QuestionHandler {
         switch question {
         // The other answers would be about the deployment of this node's file.
         case .facts, .software, .preflight:
-            if let objection = plan.objection {
-                return completion(.refused(.notAllowed(objection)))
+            if let refusal = plan.allowanceRefusal {
+                return completion(.refused(.notAllowed(refusal)))
             }
         default: break
         }
@@ -53,7 +53,7 @@ struct QuestionHandler {
                 var found = $0
                 found.interface = interface
                 found.untuned = untuned
-                found.troubles = notes.troubles
+                found.troubles = notes.problems
                 guard !isBeforeLaunch else { return completion(found) }
                 firewall.examine { exposure in
                     found.exposure = exposure

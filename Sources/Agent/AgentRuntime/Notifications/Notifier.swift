@@ -83,7 +83,7 @@ final class Notifier {
         }
     }
 
-    /// Posts that there is no leader, which the ledger cannot record. Only the first node that is alive posts it.
+    /// Posts that there is no leader, which the event list cannot record. Only the first node that is alive posts it.
     private func postLeaderless() {
         let status = driver.machine.status(at: driver.loop.now, wall: driver.loop.wallTime)
         let first = status.members.first { $0.state == .alive }

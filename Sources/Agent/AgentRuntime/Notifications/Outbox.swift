@@ -7,11 +7,11 @@ import ControlAPI
 
 /// One event as a receiver gets it. It has no log tail, because the log of an engine may contain requests of users.
 struct Notice: Encodable, Hashable, Sendable {
-    /// The kind of a ledger event, `leaderless` or `test`.
+    /// The kind of a cluster event, `leaderless` or `test`.
     let kind: String
     let time: WallTime
     let text: String
-    /// Nil if the event is not in the ledger.
+    /// Nil if the event is not in the event list.
     var sequence: UInt64?
     var node: NodeID?
     var group: GroupName?
@@ -19,7 +19,7 @@ struct Notice: Encodable, Hashable, Sendable {
 
     static let leaderless = "leaderless"
     /// The kinds that an operator can select.
-    static let kinds = LedgerEvent.Kind.allCases.map(\.rawValue) + [leaderless]
+    static let kinds = ClusterEvent.Kind.allCases.map(\.rawValue) + [leaderless]
 }
 
 extension Notice {

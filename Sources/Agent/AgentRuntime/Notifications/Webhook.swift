@@ -17,7 +17,7 @@ struct Webhook: Sendable {
     var secret: String?
     /// The kinds of events that this receiver gets.
     var kinds = Notice.kinds.filter {
-        ![.planned, .launched, .settled].contains(LedgerEvent.Kind(rawValue: $0))
+        ![.planned, .launched, .settled].contains(ClusterEvent.Kind(rawValue: $0))
     }
 }
 

@@ -94,7 +94,7 @@ function sentence(text) {
 
 // The head and the problems
 
-function verdict({ status, problems }, isOld) {
+function headline({ status, problems }, isOld) {
   if (!isOld && status.unverified) return ["warning", "Unverified"];
   if (isOld || status.serving === null) return ["warning", "State unknown"];
   if (status.service.level === "reduced") return ["warning", "Serving, reduced"];
@@ -117,7 +117,7 @@ function head(data, isOld) {
     element("div", {},
       element("div.heading", {},
         element("h1", {}, status.cluster),
-        element("div", { id: "verdict", role: "status" }, badge(...verdict(data, isOld)))),
+        element("div", { id: "headline", role: "status" }, badge(...headline(data, isOld)))),
       remark(list(status.endpoint, status.profile, `glm-agent ${status.version}`))),
     element("dl", {}, Object.entries(facts).map(([name, value]) =>
       element("div", {}, element("dt", {}, name), element("dd", {}, value)))));
@@ -329,7 +329,7 @@ function render() {
   const warning = outdated();
   patch(document.getElementById("outdated"), [warning && badge("warning", warning)]);
   if (!latest) return;
-  document.title = list(verdict(latest, warning)[1], latest.status.cluster, "glm-agent");
+  document.title = list(headline(latest, warning)[1], latest.status.cluster, "glm-agent");
   const parts = [servicePanel, problemList, trafficPanel, groupList, noteList, eventList].map((part) => part({ ...latest, isOld: warning }));
   patch(document.getElementById("cluster"), [head(latest, warning), ...parts]);
 }

@@ -18,7 +18,7 @@ public struct FabricPing: Hashable, Sendable {
     public let planeResults: [Int]
 
     /// Whether all packets came back over a working plane.
-    public var isSound: Bool {
+    public var isHealthy: Bool {
         sent > 0 && received == sent && planeResults.allSatisfy { $0 == 0 }
     }
 }

@@ -74,11 +74,11 @@ public enum PacketFilter {
         for (word, target) in zip(words, words.dropFirst()) where ["jump", "goto"].contains(word) {
             chain.jumps.append("\(table) \(target)")
         }
-        let verdicts: Set<Substring> = ["drop", "reject"]
-        guard words.contains(where: verdicts.contains) else { return }
+        let blockingActions: Set<Substring> = ["drop", "reject"]
+        guard words.contains(where: blockingActions.contains) else { return }
         // "counter packets 3 bytes 180 drop" applies to all packets, like "drop".
         let counter: Set<Substring> = ["counter", "packets", "bytes"]
-        let condition = words.prefix { !verdicts.contains($0) }
+        let condition = words.prefix { !blockingActions.contains($0) }
             .filter { !counter.contains($0) && Int($0) == nil }
         chain.rules.append(
             FilterRule("nft: \(chain.name): \(quotable(line))", isForAll: condition.isEmpty))

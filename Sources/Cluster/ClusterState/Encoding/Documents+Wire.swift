@@ -9,7 +9,7 @@ extension EndReason: WireDocument {}
 extension EndCause: WireDocument {}
 extension CanaryFinding: WireDocument {}
 extension FailureSeries: WireDocument {}
-extension LedgerEvent: WireDocument {}
+extension ClusterEvent: WireDocument {}
 extension RestartRecord: WireDocument {}
 extension Revision.Author: WireDocument {}
 extension RecordedOrder: WireDocument {}

@@ -83,7 +83,7 @@ struct FallbackRules: Rules {
 
     private func hasNoRepairLeft(_ group: Assignment) -> Bool {
         if let taint = unfitNode(of: group) {
-            if taint.impairment != nil { return true }
+            if taint.nodeFinding != nil { return true }
             // The node may heal, and a fallback ends the other groups. The gate renews its taint after five minutes.
             return situation.hasCome(
                 taint.since + min(state.patience(of: group.name), .seconds(240)))

@@ -15,7 +15,7 @@ struct HealthRules: Rules {
     /// More findings may follow the first ones, so a diagnosis waits a moment, and changes only a few times.
     private static let diagnosisDelay = Duration.seconds(1)
     private static let amendmentLimit = 3
-    private static let probation = Duration.seconds(3)
+    private static let readmissionDelay = Duration.seconds(3)
 
     func recordProgress(_ next: inout ReplicatedState) {
         for instance in supervised where instance.isCurrent {
@@ -24,7 +24,7 @@ struct HealthRules: Rules {
                 if verdict.answers == .yes { next.loaded(instance.id, stamp) }
             } else if verdict.passesFor != nil, instance.role.isEngine, !instance.hasPassed {
                 next.update(instance.id) { $0.hasPassed = true }
-            } else if let healthy = verdict.steadyFor, isOnProbation(instance),
+            } else if let healthy = verdict.steadyFor, hasFailuresToForget(instance),
                 hasAnswered(instance),
                 situation.hasPassed(steadyTime(of: instance), healthy)
             {
@@ -38,7 +38,7 @@ struct HealthRules: Rules {
         max(timing.settleAfter, state.expectedLoad(of: instance.name) ?? .zero)
     }
 
-    private func isOnProbation(_ instance: Instance) -> Bool {
+    private func hasFailuresToForget(_ instance: Instance) -> Bool {
         let record = state.record(of: instance.name)
         if record.failures > 0 || record.failedBeforeChange { return true }
         return instance.role.isEngine
@@ -77,7 +77,7 @@ struct HealthRules: Rules {
         // Only a test can bring the group back.
         guard hasTests else { return }
         for instance in supervised where instance.takesTraffic && instance.role.isEngine {
-            guard let finding = seen[instance].verdict.finding, hasSoundPeer(instance.name) else {
+            guard let finding = seen[instance].verdict.finding, hasHealthyPeer(instance.name) else {
                 continue
             }
             if instance.isRetired, state.pause != nil { continue }
@@ -90,14 +90,14 @@ struct HealthRules: Rules {
     /// doubles with each ejection, because the router forgets the prefixes of a group that leaves it.
     func readmit(_ next: inout ReplicatedState) {
         for instance in supervised where instance.isEjected {
-            let probation = min(
-                Self.probation * (1 << min(instance.ejections, 8)), timing.settleAfter)
+            let delay = min(
+                Self.readmissionDelay * (1 << min(instance.ejections, 8)), timing.settleAfter)
             var returns =
                 !hasTests
                 || !state.workers.contains {
                     $0.role == instance.role && seen[$0].verdict.answers != .no
                 }
-            if let time = seen[instance].verdict.passesFor, time >= probation { returns = true }
+            if let time = seen[instance].verdict.passesFor, time >= delay { returns = true }
             if returns, state.workers.allSatisfy({ state.canPair(instance, $0) }) {
                 next.admit(instance.id, stamp)
             }

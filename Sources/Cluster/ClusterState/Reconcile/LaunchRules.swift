@@ -64,9 +64,9 @@ struct LaunchRules: Rules {
         }
     }
 
-    /// A group that restarts beside a sound one passes a test first. That would cost a router with fixed workers two restarts.
+    /// A group that restarts beside a healthy one passes a test first. That would cost a router with fixed workers two restarts.
     private func mustPass(_ group: Assignment) -> Bool {
-        hasTests && hasSoundPeer(group.name)
+        hasTests && hasHealthyPeer(group.name)
             && !seen.instances.values.contains { $0.workers == .fixed }
     }
 

@@ -20,7 +20,7 @@ public struct Observations: Sendable {
     public var instances: [InstanceID: InstanceFacts] = [:]
     public var groups: [GroupName: GroupFacts] = [:]
     /// What the inventory of each node says against it, which may be nothing. A node is missing if that is not known.
-    public var impairments: [NodeID: Impairment?] = [:]
+    public var nodeFindings: [NodeID: NodeFinding?] = [:]
     /// The answers of each revision that has passed a test.
     public var rightAnswers: [UInt64: [TestQuestion.Gist]] = [:]
     /// Sorted by group.

@@ -80,7 +80,7 @@ extension ReplicatedState {
             if isKept { update(old.id) { $0.revision = plan.revision } }
         }
         let nodes = plan.names.map {
-            LedgerEvent.GroupNodes(group: $0, nodes: plan.group($0)?.nodes ?? [])
+            ClusterEvent.GroupNodes(group: $0, nodes: plan.group($0)?.nodes ?? [])
         }
         note(stamp, .planned(plan.epoch, nodes))
     }

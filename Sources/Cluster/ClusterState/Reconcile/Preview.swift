@@ -170,7 +170,7 @@ private struct DryRun {
         let hasFixedWorkers = first.seen.instances.values.contains { $0.workers == .fixed }
         for instance in state.instances {
             var facts = InstanceFacts()
-            let tests: Health = loaded.contains(instance.id) ? .sound(for: .forever) : .unknown
+            let tests: Health = loaded.contains(instance.id) ? .healthy(for: .forever) : .unknown
             if answers(instance) { facts.verdict = .serving(steadyFor: .forever, tests: tests) }
             facts.workers = hasFixedWorkers ? .fixed : .irrelevant
             facts.isGone = true
@@ -184,7 +184,7 @@ private struct DryRun {
         launch.goneFor = .forever
         for group in state.plan?.groups ?? [] {
             examination.obstacles = group.nodes.compactMap { node in
-                guard group.role.isEngine, let found = state.impairment(of: node),
+                guard group.role.isEngine, let found = state.nodeFinding(of: node),
                     [.unfit, .fault].contains(found.level),
                     !first.state.runsEngine(on: node)
                 else { return nil }

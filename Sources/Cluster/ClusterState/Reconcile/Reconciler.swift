@@ -23,7 +23,7 @@ public struct Reconciler: Sendable {
         }
         // A fixed time keeps the report the same from one decision to the next.
         decision.withheld = stepsAfterResume(state, seen, at: now).map {
-            LedgerEvent(sequence: 0, time: pause.since, content: $0.content, askedBy: nil)
+            ClusterEvent(sequence: 0, time: pause.since, content: $0.content, askedBy: nil)
                 .withoutEngineText
         }
         return decision
@@ -32,7 +32,7 @@ public struct Reconciler: Sendable {
     /// What would happen before the next launch. The observations say nothing about the time after it.
     private mutating func stepsAfterResume(
         _ state: ReplicatedState, _ seen: Observations, at now: WallTime
-    ) -> [LedgerEvent] {
+    ) -> [ClusterEvent] {
         var resumed = state
         resumed.pause = nil
         for _ in 0..<8 {
@@ -115,7 +115,7 @@ public struct Decision: Sendable {
     public internal(set) var takeovers: [GroupName: Takeover] = [:]
     public internal(set) var planWait: PlanWait?
     /// During a pause: the next steps that the leader would take without it.
-    public internal(set) var withheld: [LedgerEvent] = []
+    public internal(set) var withheld: [ClusterEvent] = []
     /// How soon a rule may act without any other change.
     public internal(set) var dueIn: Duration?
 }
@@ -196,7 +196,7 @@ extension Rules {
     }
 
     /// Whether another group of the role gets requests, has given a right answer, and nothing speaks against it.
-    func hasSoundPeer(_ name: GroupName) -> Bool {
+    func hasHealthyPeer(_ name: GroupName) -> Bool {
         state.workers.contains {
             $0.name != name && $0.role == name.role && seen[$0].verdict.isHealthy && hasAnswered($0)
         }

@@ -100,7 +100,7 @@ struct Rollback: Rules {
         let isBad: Bool
         if record.hasCurrent || state.servingPredecessor(of: group.name) != nil {
             isBad = isOverdue
-        } else if isPeerLaunched || record.failedBeforeChange && hasSoundPeer(group.name) {
+        } else if isPeerLaunched || record.failedBeforeChange && hasHealthyPeer(group.name) {
             isBad = false
         } else {
             isBad = isOverdue || !state.isServing && isOfChange

@@ -89,7 +89,7 @@ public struct SchedulerInput: Sendable {
         }
         // A router starts within seconds, so it does not keep the ranks of other groups on a suspect.
         guard running.allSatisfy({ $0.role == .router }) else {
-            if state.impairment(of: node)?.level == .fault, running.allSatisfy(\.takesTraffic) {
+            if state.nodeFinding(of: node)?.level == .fault, running.allSatisfy(\.takesTraffic) {
                 return .draining
             }
             // An engine that serves there may lend the node.

@@ -179,7 +179,7 @@ struct Succession: Rules {
             seen[group.name].gate.examination?.hasBlocked(group.nodes, for: timing.obstacleLimit)
             ?? false
         let isFailing = state.record(of: group.name).isFailing || hasUnfitNode(group) || isBlocked
-        return isFailing && hasSoundPeer(group.name)
+        return isFailing && hasHealthyPeer(group.name)
     }
 
     /// Engines never wait for routers. A router waits for engines only in a rollout, or if the address must move.
@@ -209,14 +209,14 @@ struct Succession: Rules {
         let isDown =
             group.role == .router
             ? !(state.current(of: group)?.hasServed ?? false) : record.needsTest
-        return isDown && state.restartLedger.sinceServed(group).first?.kind != .nodeLost
+        return isDown && state.restartHistory.sinceServed(group).first?.kind != .nodeLost
     }
 
     /// Whether an instance of the new revision follows a failure, and has served too briefly to be trusted.
     private func hasJustRecovered(_ instance: Instance) -> Bool {
         guard instance.revision == state.revision, let since = instance.servesSince,
             since <= stamp.time,
-            state.restartLedger.record(of: instance.name, launched: instance.generation)?.kind
+            state.restartHistory.record(of: instance.name, launched: instance.generation)?.kind
                 == .failure
         else { return false }
         return !situation.hasPassed(

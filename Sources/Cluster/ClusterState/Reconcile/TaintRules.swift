@@ -34,7 +34,7 @@ struct TaintRules: Rules {
             next.taint(
                 left.node, .gate(of: left.shard.group, evidence: evidence, .error), at: stamp.time,
                 stuckShard: left.shard)
-            next.note(stamp, .impaired(left.node, Impairment(.unfit, evidence)))
+            next.note(stamp, .impaired(left.node, NodeFinding(.unfit, evidence)))
         }
     }
 
@@ -51,7 +51,7 @@ struct TaintRules: Rules {
             }
             for node in idle {
                 guard let finding = found.obstacles.obstacle(of: node, among: group.nodes) else {
-                    acquit(node, examinedFor: group, &next)
+                    removeTaint(node, examinedFor: group, &next)
                     continue
                 }
                 // A driver frees the devices of an ended engine sooner than this.
@@ -83,19 +83,19 @@ struct TaintRules: Rules {
     private static let healingTime = Duration.seconds(180)
 
     func followInventories(_ next: inout ReplicatedState) {
-        for (node, seen) in seen.impairments.sorted(by: { $0.key < $1.key }) {
-            let old = state.taints.first { $0.node == node && $0.impairment != nil }
+        for (node, seen) in seen.nodeFindings.sorted(by: { $0.key < $1.key }) {
+            let old = state.taints.first { $0.node == node && $0.nodeFinding != nil }
             var found = seen
             if found?.level == .passingFault, let old,
-                [.passingFault, .fault].contains(old.impairment?.level),
+                [.passingFault, .fault].contains(old.nodeFinding?.level),
                 old.effect == .noExecute
                     || situation.hasPassed(Self.healingTime, stamp.time - old.since)
             {
                 found?.level = .fault
             }
-            guard found != old?.impairment else { continue }
+            guard found != old?.nodeFinding else { continue }
             // The figures in the evidence may change with each inventory.
-            if let old, found?.level == old.impairment?.level,
+            if let old, found?.level == old.nodeFinding?.level,
                 !situation.hasPassed(Self.retention, stamp.time - old.since)
             {
                 continue
@@ -103,7 +103,7 @@ struct TaintRules: Rules {
             next.taints.removeAll { $0 == old }
             guard let found else { continue }
             next.taint(node, .impaired(found), at: stamp.time)
-            if [.unfit, .fault].contains(found.level), found.level != old?.impairment?.level {
+            if [.unfit, .fault].contains(found.level), found.level != old?.nodeFinding?.level {
                 next.note(stamp, .impaired(node, found))
             }
         }
@@ -150,7 +150,7 @@ struct TaintRules: Rules {
 
     /// A group that has left a node does not examine it again. So the examination for another engine counts for it too,
     /// unless the finding was between the nodes of that group.
-    private func acquit(
+    private func removeTaint(
         _ node: NodeID, examinedFor group: Assignment, _ next: inout ReplicatedState
     ) {
         func isRefuted(_ taint: Taint) -> Bool {

@@ -1,11 +1,11 @@
-// The sentences for the events of the ledger.
+// The sentences for the events of the cluster.
 
 import Doctor
 public import Base
 import Diagnosis
 import Supervision
 
-extension LedgerEvent {
+extension ClusterEvent {
     public var text: String {
         switch content {
         case .deployed(let revision, let profile, let atOnce):
@@ -15,7 +15,7 @@ extension LedgerEvent {
         case .retried(let revision, let profile, let wanted):
             "deployment \(profile), revision \(revision): revision \(wanted) returns, and its fallback ends"
         case .undone(let revision, let proven, let id, let reason):
-            "revision \(revision) is undone, and the deployment of revision \(proven) is in force again: \(id.group) failed: \(reason.text)"
+            "revision \(revision) is rolled back, and the deployment of revision \(proven) is in force again: \(id.group) failed: \(reason.text)"
         case .retired(_, let reason): reason.text
         case .admitted(let id): "\(id.group) gets requests"
         case .ejected(let id, let finding): "\(id.group) gets no requests: \(finding.text)"
@@ -105,7 +105,7 @@ extension Service.Cause? {
     public var clause: String { map { ", because of \($0.text)" } ?? "" }
 }
 
-extension LedgerEvent.GroupNodes {
+extension ClusterEvent.GroupNodes {
     fileprivate var text: String {
         nodes.isEmpty
             ? "\(group) does not fit" : "\(group) on \(nodes.map(\.name).joined(separator: "+"))"
@@ -184,7 +184,7 @@ extension Taint.Cause {
     }
 }
 
-extension Impairment {
+extension NodeFinding {
     fileprivate var text: String {
         switch level {
         case .risk, .passingFault: "a start may fail with it: \(evidence)"

@@ -14,17 +14,17 @@ struct BenchmarkReport {
     let requestCount: Int?
     let metrics: BenchmarkMetrics
     /// Why the result must not be compared with the published TPOT; nil if it may.
-    let objection: String?
+    let refusal: String?
 
     private var sent: Int { requestCount ?? metrics.completed }
     private var failed: Int { max(0, sent - metrics.completed) }
     var isRight: Bool { failed == 0 && metrics.completed > 0 }
 
     /// The target is not judged if requests failed, as the other requests had less competition.
-    var verdict: BenchmarkVerdict {
+    var outcome: BenchmarkOutcome {
         let incomplete = failed == 0 ? nil : "\(failed) of \(sent) requests failed"
-        return BenchmarkVerdict(
-            metrics.perOutputToken, of: target.profile, objection: objection ?? incomplete)
+        return BenchmarkOutcome(
+            metrics.perOutputToken, of: target.profile, refusal: refusal ?? incomplete)
     }
 
     private struct Head: Encodable {
@@ -46,7 +46,7 @@ struct BenchmarkReport {
         let results = Results(
             failed: failed,
             metrics: metrics.document, targetTpotMs: target.profile.published?.targetMilliseconds,
-            verdict: verdict.word, verdictReason: verdict.sentence)
+            verdict: outcome.word, verdictReason: outcome.sentence)
         return JSONValue(merging: head, command, results)
     }
 
@@ -64,7 +64,7 @@ struct BenchmarkReport {
         var lines = screen.lines(table) + [""]
         lines.append("requests    \(requests)")
         lines.append("throughput  \(throughput)")
-        lines.append("verdict     \(screen.styled(verdict.sentence, verdict.style))")
+        lines.append("verdict     \(screen.styled(outcome.sentence, outcome.style))")
         return lines.text
     }
 

@@ -75,7 +75,7 @@ struct BenchmarkRun {
         return BenchmarkReport(
             target: target, client: "\(interpreted.benchmark?.command.last ?? "SGLang") \(version)",
             command: command, requestCount: repaired.requestCount, metrics: metrics,
-            objection: target.engine == .rehearsal
-                ? "rehearsal: figures say nothing about NPUs" : options.objection)
+            refusal: target.engine == .rehearsal
+                ? "rehearsal: figures say nothing about NPUs" : options.refusal)
     }
 }

@@ -12,7 +12,7 @@ struct BenchmarkOptions: Hashable, Sendable {
     var dataset: String?
 
     /// Why the load differs from the published one; nil if it does not.
-    var objection: String? {
+    var refusal: String? {
         requests == nil ? nil : "the load is not the published one (--requests)"
     }
 }

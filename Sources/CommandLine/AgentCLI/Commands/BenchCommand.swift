@@ -50,6 +50,6 @@ func benchmark(_ invocation: Invocation) throws -> ExitCode {
     let report = try run.report()
     invocation.show(report.document, as: report.text)
     guard report.isRight else { return .failure }
-    if case .missed = report.verdict { return .targetMissed }
+    if case .missed = report.outcome { return .targetMissed }
     return .success
 }

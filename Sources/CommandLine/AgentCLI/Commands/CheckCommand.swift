@@ -56,7 +56,7 @@ private func checkOnlyFile(_ path: String, _ invocation: Invocation) throws -> E
 }
 
 extension Invocation {
-    private struct Verdict: Encodable {
+    private struct CheckResult: Encodable {
         let file: String
         let valid: Bool
     }
@@ -85,7 +85,7 @@ extension Invocation {
         }
         let problems = Problems(
             errors: errors.map(Problem.init), warnings: warnings.map(Problem.init))
-        let report = JSONValue(merging: Verdict(file: path, valid: errors.isEmpty), facts, problems)
+        let report = JSONValue(merging: CheckResult(file: path, valid: errors.isEmpty), facts, problems)
         show(report) { _ in "\(path) is right: \(summary())\n" }
         return errors.isEmpty ? .success : .usage
     }

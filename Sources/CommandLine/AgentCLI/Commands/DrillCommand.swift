@@ -167,10 +167,10 @@ private func follow(_ watch: inout DrillWatch, _ invocation: Invocation) throws 
     _ = try invocation.follow(within: order.limit) {
         do {
             let status = try invocation.control.status()
-            let ledger: RestartsAnswer = try invocation.control.get("/v1/restarts")
-            watch.sees(status, ledger.restarts, events: try invocation.control.events())
+            let history: RestartsAnswer = try invocation.control.get("/v1/restarts")
+            watch.sees(status, history.restarts, events: try invocation.control.events())
         } catch {
-            watch.trouble = "\(error)"
+            watch.problem = "\(error)"
         }
         return watch.goalState
     }

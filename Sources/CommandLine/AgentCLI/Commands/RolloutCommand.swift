@@ -29,7 +29,7 @@ func scaleGroups(_ invocation: Invocation) throws -> ExitCode {
             return (name: String(parts[0]), value: count)
         })
     return try invocation.order("/v1/scale", body) {
-        RolloutGoal(undoneBefore: $1.undone?.revision)
+        RolloutGoal(rolledBackBefore: $1.undone?.revision)
     } afterYes: {
         try invocation.takeLock()
     }
@@ -120,7 +120,7 @@ extension Invocation {
         }
         let code = try order("/v1/apply", body, warnings: warnings) {
             try whenAgreed()
-            return RolloutGoal(undoneBefore: $1.undone?.revision, fallbackBefore: $1.fallback)
+            return RolloutGoal(rolledBackBefore: $1.undone?.revision, fallbackBefore: $1.fallback)
         } afterYes: {
             try (lock ?? takeLock)()
             guard let shown = state?.wantedRevision?.number else { return }
@@ -242,8 +242,9 @@ extension CommandSpec {
             --undo returns to the deployment before the last change, unless the cluster has already done so.
 
             The changed groups are replaced as by `glm-agent restart`, one after the other. A group whose environment
-            and command stay the same continues to run. If the change fails before its first right answer, it is undone,
-            and the command ends with the cause and exit code 1. Ctrl-C ends the waiting, not the change.
+            and command stay the same continues to run. If the change fails before its first right answer, it is
+            rolled back, and the command ends with the cause and exit code 1. Ctrl-C ends the waiting,
+            not the change.
             """,
         options: OptionSpec.replacing + [.removeNodes, .ssh, .exitCode, .revision, .undo],
         positionals: [

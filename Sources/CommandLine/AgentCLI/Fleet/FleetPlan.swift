@@ -141,9 +141,9 @@ struct FleetPlan {
             return facts.silent
         }
         guard status.members.allSatisfy({ $0.fileDifferences == nil }) else { return facts.silent }
-        let sound = status.members.filter { $0.state == .alive }.map(
+        let alive = status.members.filter { $0.state == .alive }.map(
             \.node)
-        return facts.silent.filter { !sound.contains($0.node) }
+        return facts.silent.filter { !alive.contains($0.node) }
     }
 
     // MARK: - The steps
@@ -268,6 +268,6 @@ extension SchedulerInput {
         var seen = Observations(members: state.roster.nodes)
         seen.addressHolder = holder.map { ($0, canRedirect: true) }
         for node in absent { seen.absences[node] = Absence(for: .zero, hostAnswers: true) }
-        self.init(state, seen, at: state.ledger.last?.time ?? WallTime(millisecondsSinceEpoch: 0))
+        self.init(state, seen, at: state.events.last?.time ?? WallTime(millisecondsSinceEpoch: 0))
     }
 }

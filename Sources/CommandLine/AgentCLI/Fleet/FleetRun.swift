@@ -69,7 +69,7 @@ final class FleetRun {
 
     private func hasExceptions() throws -> Bool {
         let status = try control.status()
-        return RolloutGoal(undoneBefore: status.undone?.revision).progress(at: status).hasExceptions
+        return RolloutGoal(rolledBackBefore: status.undone?.revision).progress(at: status).hasExceptions
     }
 
     func perform(_ step: FleetPlan.Step) throws -> ExitCode {
@@ -220,7 +220,7 @@ final class FleetRun {
             return .success
         }
         let goal = RolloutGoal(
-            undoneBefore: try control.status().undone?.revision,
+            rolledBackBefore: try control.status().undone?.revision,
             isFirstStart: cluster?.state.provenRevision ?? 0 == 0)
         return try invocation.wait(for: goal, within: invocation.waitLimit(), settling: .seconds(1))
     }

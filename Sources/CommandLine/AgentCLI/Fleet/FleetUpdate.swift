@@ -14,7 +14,7 @@ final class FleetUpdate {
     /// The time that each agent has to come back.
     private let limit: Duration
     /// The nodes that have changed, each with the call that takes it back.
-    private var undoCalls: [(host: RemoteNode, call: [String])] = []
+    private var rollbackCalls: [(host: RemoteNode, call: [String])] = []
 
     private var console: Console { invocation.console }
     private var stage: String { invocation.lock.stage }
@@ -139,7 +139,7 @@ final class FleetUpdate {
                     "`glm-agent why GROUP` shows the cause. Run this command again to continue.")
         }
         console.out("\(host.name): done")
-        undoCalls.append(
+        rollbackCalls.append(
             (host, change.installation(of: "old", in: stage, expecting: health, within: limit)))
     }
 
@@ -153,22 +153,22 @@ final class FleetUpdate {
                 job.wait() == .exited(code: 11)
                 ? "has failed, and going back to its old files has failed too"
                 : "has not reported a result"
-            let kept = undoCalls.map { "; \($0.host.name) keeps the new files" }.joined()
+            let kept = rollbackCalls.map { "; \($0.host.name) keeps the new files" }.joined()
             return CommandFailure("\(job.subject) \(what)\(kept)", whatToDo: advice)
         }
         console.out("\(job.subject): has its old files again")
-        if !undoCalls.isEmpty, targets.contains(where: \.change.replacesKey) {
+        if !rollbackCalls.isEmpty, targets.contains(where: \.change.replacesKey) {
             return CommandFailure(
                 "the agent of \(job.subject) did not come back. The nodes before it keep the new files, because these have the new API key",
                 whatToDo: advice)
         }
-        for (host, call) in undoCalls.reversed() {
+        for (host, call) in rollbackCalls.reversed() {
             try [host.start(call)].values(
                 whatToDo: "This node could not go back to its old files. " + advice)
             console.out("\(host.name): has its old files again")
         }
         return CommandFailure(
-            "the agent of \(job.subject) did not come back, so the change was undone",
+            "the agent of \(job.subject) did not come back, so the change was rolled back",
             whatToDo: advice)
     }
 

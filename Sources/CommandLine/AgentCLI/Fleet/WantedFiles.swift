@@ -224,6 +224,6 @@ struct WantedFiles {
 
 extension Allowance {
     func allows(_ deployment: Deployment) -> Bool {
-        objection(to: deployment, on: NodeID("")) == nil
+        refusal(to: deployment, on: NodeID("")) == nil
     }
 }

@@ -281,7 +281,7 @@ struct MaintenanceRun {
                 throw CommandFailure(try started?.complaint() ?? "\(node): the command has not run")
             case .killed:
                 // A soft reboot keeps the kernel and its boot ID, but it ends the agent too.
-                let hasRestarted = try control.state().ledger.contains { event in
+                let hasRestarted = try control.state().events.contains { event in
                     guard case .lost(let nodes) = event.content else { return false }
                     return event.sequence >= saved ?? 0 && nodes.contains(NodeID(node))
                 }

@@ -104,7 +104,7 @@ final class Rehearsal {
         if let failed = cluster.failedAgent?.node {
             report.logs = [(failed.log, cluster.logTail(of: failed))]
         } else {
-            report.logs = troubledShards().compactMap(log)
+            report.logs = shardsWithProblems().compactMap(log)
         }
         if report.logs.isEmpty {
             report.logs = cluster.site.nodes.map { ($0.log, cluster.logTail(of: $0, lines: 5)) }
@@ -112,7 +112,7 @@ final class Rehearsal {
     }
 
     /// At most two shards that do not serve. Their logs explain most.
-    private func troubledShards() -> [String] {
+    private func shardsWithProblems() -> [String] {
         let shards = (report.status?.groups ?? []).flatMap { group in
             group.ranks.filter { $0.state != .ready }.map { "\(group.name)/\($0.rank)" }
         }

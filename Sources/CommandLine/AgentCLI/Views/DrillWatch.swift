@@ -54,7 +54,7 @@ struct DrillWatch {
     private var lostAt: WallTime?
     private var backAt: WallTime?
     /// Why the last poll has failed. Nil if the agent answered.
-    var trouble: String?
+    var problem: String?
     /// Whether the status has shown a problem of the target rank.
     private var wasStopped = false
     /// Since when the status shows no problem of that rank any more.
@@ -93,7 +93,7 @@ struct DrillWatch {
         at now: Instant = currentInstant()
     ) {
         self.status = status
-        trouble = nil
+        problem = nil
         let before = generations[group] ?? 0
         record = restarts.last { $0.group.name == group && $0.endedGeneration.value >= before }
         guard !order.isOfShard else { return awaitThaw(at: now) }
@@ -135,7 +135,7 @@ struct DrillWatch {
     }
 
     private var progress: String {
-        if trouble != nil { return "the agent asked does not answer" }
+        if problem != nil { return "the agent asked does not answer" }
         guard order.isOfShard else {
             return lostAt == nil ? "not noticed yet" : isBack ? "the agent is back" : "noticed"
         }
@@ -153,7 +153,7 @@ struct DrillWatch {
 
     /// The result. Nil while the drill continues.
     var result: DrillReport? {
-        guard trouble == nil else { return nil }
+        guard problem == nil else { return nil }
         if order.isOfShard {
             guard let record else {
                 return isThawedUnnoticed
@@ -176,7 +176,7 @@ struct DrillWatch {
 
     func givenUp(after limit: Duration) -> DrillReport {
         let why =
-            trouble ?? "not recovered after \(limit.wholeSeconds); `glm-agent status` shows why"
+            problem ?? "not recovered after \(limit.wholeSeconds); `glm-agent status` shows why"
         return report(passed: false, why: why)
     }
 

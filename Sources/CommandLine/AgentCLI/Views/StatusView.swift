@@ -26,7 +26,7 @@ struct StatusView {
         )
     }
 
-    /// The whole text. If it is higher than the screen, the verdict comes again at the end.
+    /// The whole text. If it is higher than the screen, the summary comes again at the end.
     func text(rows: Int) -> String {
         let whole = text
         guard whole.fitted(to: screen.width ?? 120).count > rows,

@@ -9,15 +9,15 @@ import Supervision
 
 /// Every group runs the wanted deployment and serves.
 struct RolloutGoal: Goal {
-    /// A revision that was undone before this order.
-    var undoneBefore: UInt64?
+    /// A revision that was rolled back before this order.
+    var rolledBackBefore: UInt64?
     /// Before the first start, the operator may still copy the weights, or end the engines of the scripts.
     var isFirstStart = false
     /// The fallback that ran before this order.
     var fallbackBefore: ClusterStatus.Fallback?
 
     func progress(at status: ClusterStatus) -> GoalState {
-        if let undone = status.undone, undone.revision != undoneBefore {
+        if let undone = status.undone, undone.revision != rolledBackBefore {
             return GoalState(pending: [Pending(undone)])
         }
         if let fallback = status.fallback {
@@ -83,7 +83,7 @@ struct RolloutGoal: Goal {
     func report(of status: ClusterStatus) -> (any Encodable)? {
         struct Report: Encodable {
             let rollout: ClusterStatus.Rollout?
-            let undone: ClusterStatus.UndoneChange?
+            let undone: ClusterStatus.RolledBackChange?
         }
         return Report(rollout: status.rollout, undone: status.undone)
     }
@@ -173,7 +173,7 @@ extension Pending {
             state: predecessor.text.printable, obstacle: obstacle)
     }
 
-    fileprivate init(_ undone: ClusterStatus.UndoneChange) {
+    fileprivate init(_ undone: ClusterStatus.RolledBackChange) {
         let cause = undone.failure.map { failure in
             let (what, why, remedy) = failure.sentences()
             return [what] + failure.evidence + [why, remedy]
@@ -183,7 +183,7 @@ extension Pending {
             [undone.text.printable] + (cause ?? [])
             + ["The deployment before it is in force again. The log: glm-agent logs \(log)"]
         self.init(
-            subject: "the change", state: "is undone",
+            subject: "the change", state: "is rolled back",
             obstacle: .lasting(lines.joined(separator: "\n  ")))
     }
 }

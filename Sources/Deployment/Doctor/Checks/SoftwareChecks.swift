@@ -129,7 +129,7 @@ extension Checker {
         for (node, found) in answered {
             switch found.inventory.weights {
             case .known(let digest):
-                // A broken copy is reported already. In a comparison it would make the sound ones suspect.
+                // A broken copy is reported already. In a comparison it would make the intact ones suspect.
                 // A defect of all copies must not hide their differences.
                 let isComparable = found.defects.allSatisfy { defect in
                     defect.kind == .unreadable

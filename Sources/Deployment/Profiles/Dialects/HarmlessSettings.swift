@@ -11,7 +11,7 @@ public struct HarmlessSettings: Sendable {
         case engine, router, benchmark, variable
     }
 
-    public enum Verdict: Sendable {
+    public enum Classification: Sendable {
         case harmless, needsEntry
         /// The setting is harmless if the node allows that path.
         case reads(String)
@@ -60,7 +60,7 @@ public struct HarmlessSettings: Sendable {
     }
 
     /// Judges a setting. A flag must be harmless as every argument that one of the parsers may take it for.
-    public func verdict(on name: String, _ values: [String], in part: Part) -> Verdict {
+    public func classification(of name: String, _ values: [String], in part: Part) -> Classification {
         let grammars: [Part: [CommandGrammar]] = [
             .engine: CommandGrammar.engines, .router: CommandGrammar.routers,
         ]

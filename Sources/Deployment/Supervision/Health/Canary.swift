@@ -44,12 +44,12 @@ public struct Canary: Hashable, Sendable {
                 before[engine.shard]
                 ?? Subject(engine)
             subjects[engine.shard]?.update(to: engine, at: now)
-            // The probation of an ejected group begins now, even if it has long passed its tests.
+            // The readmission delay of an ejected group begins now, even if it has long passed its tests.
             guard engine.awaitsTest, before[engine.shard]?.engine.awaitsTest == false else {
                 continue
             }
             for route in tests.keys where route.engines.contains(engine.shard) {
-                tests[route]?.soundSince = nil
+                tests[route]?.healthySince = nil
             }
         }
         let routes = Self.routes(among: engines, canPair)
@@ -183,13 +183,13 @@ public struct Canary: Hashable, Sendable {
             test.request = nil
         }
         tests[route] = test
-        if before.trouble == nil, test.trouble != nil {
-            for other in siblings(of: route) where tests[other]?.trouble == nil {
+        if before.streak == nil, test.streak != nil {
+            for other in siblings(of: route) where tests[other]?.streak == nil {
                 tests[other]?.askedSlot = answer.call.slot
             }
         }
-        if test.trouble?.clue?.isDirect ?? false { forgetTimeouts() }
-        if test.outcome != before.outcome || test.trouble != nil || before.askedSlot != nil {
+        if test.streak?.blame?.isDirect ?? false { forgetTimeouts() }
+        if test.outcome != before.outcome || test.streak != nil || before.askedSlot != nil {
             changes += 1
         }
         return test.request?.call
@@ -221,7 +221,7 @@ public struct Canary: Hashable, Sendable {
             func fail(_ text: String, _ evidence: CanaryFinding.Evidence?, isRefusal: Bool = false)
             {
                 let failure = RouteTest.Failure(
-                    symptom: .error(shard.group, text), clue: evidence.map { .init(shard, $0) })
+                    symptom: .error(shard.group, text), blame: evidence.map { .init(shard, $0) })
                 test.fail(failure, isRefusal: isRefusal, at: now, wall: wall)
             }
             switch answer[shard].reply {
@@ -281,7 +281,7 @@ public struct Canary: Hashable, Sendable {
         let isFirstRight = gist.first?.hasPrefix(right[0]) ?? false
         let failure = RouteTest.Failure(
             symptom: .wrongText(text.shortened(to: 60), expected: right),
-            clue: .init(isFirstRight ? route.generator : route.sender, .computesWrongToken))
+            blame: .init(isFirstRight ? route.generator : route.sender, .computesWrongToken))
         test.fail(failure, at: now, wall: wall)
     }
 
@@ -342,17 +342,17 @@ public struct Canary: Hashable, Sendable {
         of test: RouteTest, _ sides: [LateTest.Side], isPair: Bool, at now: Instant
     ) -> RouteTest.Failure {
         var failure = RouteTest.Failure(
-            symptom: .timeout, clue: sides.suspect.map { .init($0.shard, $0.evidence) })
+            symptom: .timeout, blame: sides.suspect.map { .init($0.shard, $0.evidence) })
         failure.isProof = sides.contains {
             $0.activity == .stalled && $0.isConclusive
-                && $0.shard == failure.clue?.engine ?? $0.shard
+                && $0.shard == failure.blame?.engine ?? $0.shard
         }
         failure.working = sides.first { $0.own == .advances }?.shard
-        if let subject = sides.suspect?.subject, failure.clue?.isDirect == true {
+        if let subject = sides.suspect?.subject, failure.blame?.isDirect == true {
             let idle = subject.processesWorkedAt.map { now - $0 }
             failure.age = min(subject.progress.stillFor, idle ?? subject.progress.stillFor)
         } else if isPair, sides.count == 1 {
-            failure.clue = .init(sides[0].shard, .otherAnswered)
+            failure.blame = .init(sides[0].shard, .otherAnswered)
         }
         if sides.activity == .unclear { failure.age = now - (test.quietSince ?? now) }
         return failure
@@ -400,11 +400,11 @@ public struct Canary: Hashable, Sendable {
     /// Forgets the timeouts that the fault of another engine may have caused.
     private mutating func forgetTimeouts() {
         for (route, test) in tests {
-            guard let trouble = test.trouble, trouble.symptom == .timeout || route.isEntry else {
+            guard let streak = test.streak, streak.symptom == .timeout || route.isEntry else {
                 continue
             }
-            let isOwn = trouble.clue.map { $0.isDirect || $0.evidence == .neverScheduled } ?? false
-            if !isOwn { tests[route]?.trouble = nil }
+            let isOwn = streak.blame.map { $0.isDirect || $0.evidence == .neverScheduled } ?? false
+            if !isOwn { tests[route]?.streak = nil }
         }
     }
 

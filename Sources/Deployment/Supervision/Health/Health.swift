@@ -7,7 +7,7 @@ public enum Health: Hashable, Sendable {
     /// The tests say nothing, so its health probe decides.
     case unknown
     /// It has given right answers for this time.
-    case sound(for: Duration)
+    case healthy(for: Duration)
     /// Nothing speaks against it, but its test still waits: behind users, or for a partner that fails.
     case busy
     /// Its tests have failed for this time. For the last part of it, `provenFor`, nothing in the engine has worked.
@@ -24,7 +24,7 @@ public enum Health: Hashable, Sendable {
         switch self {
         case .unknown: false
         case .neverAnswered(let finding): !finding.evidence.isDirect
-        case .sound, .busy, .failing: true
+        case .healthy, .busy, .failing: true
         }
     }
 }

@@ -35,7 +35,7 @@ public enum HealthVerdict: Hashable, Sendable {
 
     /// How long it has passed its tests. Nil unless the last one has passed.
     public var passesFor: Duration? {
-        if case .serving(_, .sound(let time)) = self { time } else { nil }
+        if case .serving(_, .healthy(let time)) = self { time } else { nil }
     }
 
     /// Whether its tests run, so that their result is worth a wait.

@@ -125,7 +125,7 @@ struct LateTest {
         if subject.progress.isBlind || subject.processesWork(at: now) { return true }
         guard evidence == .unexplained, subject.engine.role != .prefill else { return false }
         // It shows within seconds whether the engine is frozen.
-        if subject.progress.isStill { return test.trouble == nil }
+        if subject.progress.isStill { return test.streak == nil }
         // The DP ranks make their passes together, so one may wait for the others.
         return rank?.queued != 0 && subject.advances(since: horizon)
     }

@@ -7,7 +7,7 @@ struct RouteTest: Hashable, Sendable {
     enum Outcome: Hashable, Sendable { case open, passed, busy, failed, refused }
 
     /// One side of the route, and what speaks against it.
-    struct Clue: Hashable, Sendable {
+    struct Blame: Hashable, Sendable {
         let engine: ShardID
         let evidence: CanaryFinding.Evidence
 
@@ -21,7 +21,7 @@ struct RouteTest: Hashable, Sendable {
     /// One failed test.
     struct Failure: Hashable, Sendable {
         let symptom: CanaryFinding.Symptom
-        var clue: Clue?
+        var blame: Blame?
         /// How long the signs have shown it.
         var age = Duration.zero
         /// False if the engine may work nevertheless.
@@ -31,7 +31,7 @@ struct RouteTest: Hashable, Sendable {
     }
 
     /// Failures in a row.
-    struct Trouble: Hashable, Sendable {
+    struct FailureStreak: Hashable, Sendable {
         var since: Instant
         /// Since when each failure was a proof.
         var provenSince: Instant?
@@ -41,9 +41,9 @@ struct RouteTest: Hashable, Sendable {
         var isRepeated = false
 
         var symptom: CanaryFinding.Symptom { last.symptom }
-        var clue: Clue? { last.clue }
+        var blame: Blame? { last.blame }
         /// One failure may be chance.
-        var isConfirmed: Bool { isRepeated || clue?.isDirect ?? false }
+        var isConfirmed: Bool { isRepeated || blame?.isDirect ?? false }
     }
 
     /// The request that is open.
@@ -70,19 +70,19 @@ struct RouteTest: Hashable, Sendable {
     var request: Request?
     private(set) var outcome = Outcome.open
     private(set) var resultAt: Instant
-    var trouble: Trouble?
+    var streak: FailureStreak?
     /// The number of requests so far.
     private(set) var turn = 0
     private var slot: Int
     /// The slot in which another route fails. A test there shows which side is to blame.
     var askedSlot: Int?
-    var soundSince: Instant?
+    var healthySince: Instant?
     /// When the last request began that each DP rank has passed.
     private(set) var passedAt: [Int?: Instant] = [:]
     private var goodAt: Instant?
     /// The times of the last two requests that have not waited for users.
     private var times: [Duration] = []
-    /// When the last request began, or the first one of the present `trouble`.
+    /// When the last request began, or the first one of the present `streak`.
     private(set) var waitsSince: Instant
     /// Since when the route has neither passed nor advanced.
     private(set) var quietSince: Instant?
@@ -118,8 +118,8 @@ struct RouteTest: Hashable, Sendable {
         let free = rotation.first {
             rank($0).map { $0.running < $0.limit ?? 1 } ?? true
         }
-        let chosen = trouble?.call.slot ?? askedSlot ?? failing ?? free ?? rotation[0]
-        if trouble == nil, askedSlot == nil { slot = chosen }
+        let chosen = streak?.call.slot ?? askedSlot ?? failing ?? free ?? rotation[0]
+        if streak == nil, askedSlot == nil { slot = chosen }
         let usual = times.count == 2 ? times.min() ?? .zero : .zero
         var call = CanaryCall(
             route, request: now.nanoseconds / 1_000_000, question: question,
@@ -141,7 +141,7 @@ struct RouteTest: Hashable, Sendable {
         request = Request(call: call, began: now, calledAt: now)
         quietSince = quietSince ?? now
         wait = nil
-        guard trouble == nil else { return }
+        guard streak == nil else { return }
         waitsSince = now
         stepsAtStart = nil
     }
@@ -169,23 +169,23 @@ struct RouteTest: Hashable, Sendable {
         outcome = .passed
         resultAt = now
         goodAt = now
-        trouble = nil
+        streak = nil
         quietSince = nil
         passedAt[request.call.rank] = request.began
-        soundSince = soundSince ?? now
+        healthySince = healthySince ?? now
     }
 
     /// Nothing shows a fault. Wrong texts stay in doubt, and so do errors unless `endsErrors`. This time does not count for them.
     mutating func keepWaiting(_ reason: Wait, endsErrors: Bool = false, at now: Instant) {
         // After a finding, one sign of work may be chance too.
-        let isFirstSign = outcome == .failed && trouble?.isConfirmed == true
+        let isFirstSign = outcome == .failed && streak?.isConfirmed == true
         let isOver =
-            if case .error = trouble?.symptom { endsErrors } else { trouble?.symptom == .timeout }
-        if outcome == .refused || isOver && !isFirstSign { trouble = nil }
-        if var paused = trouble {
+            if case .error = streak?.symptom { endsErrors } else { streak?.symptom == .timeout }
+        if outcome == .refused || isOver && !isFirstSign { streak = nil }
+        if var paused = streak {
             paused.since = paused.since + (now - resultAt)
             paused.provenSince = paused.provenSince.map { $0 + (now - resultAt) }
-            trouble = paused
+            streak = paused
         }
         if reason.delay == .saturated {
             quietSince = now
@@ -203,17 +203,17 @@ struct RouteTest: Hashable, Sendable {
         let since = min(request.calledAt, now + (.zero - failure.age))
         let lastGood = wall + (min(goodAt ?? since, since) - now)
         // The time of refusals counts for no other failure.
-        if outcome == .refused, !isRefusal { trouble = nil }
+        if outcome == .refused, !isRefusal { streak = nil }
         var new =
-            trouble ?? Trouble(since: since, lastGood: lastGood, call: request.call, last: failure)
-        new.isRepeated = trouble != nil
+            streak ?? FailureStreak(since: since, lastGood: lastGood, call: request.call, last: failure)
+        new.isRepeated = streak != nil
         new.last = failure
         new.provenSince = failure.isProof ? new.provenSince ?? since : nil
-        trouble = new
+        streak = new
         outcome = isRefusal ? .refused : .failed
         resultAt = now
         wait = nil
-        soundSince = nil
+        healthySince = nil
         askedSlot = nil
         if isRefusal { quietSince = nil }
     }

@@ -8,7 +8,7 @@ extension ShardReason {
         switch self {
         case .portInUse(let endpoint, let finding): "\(endpoint) \(finding)"
         case .noKey(let error): "api_key_file: \(error)"
-        case .notAllowed(let objection): objection.text
+        case .notAllowed(let refusal): refusal.text
         case .untranslatable(let refusal): refusal.description
         case .launchFailed(let error): error
         case .softwareChanged: "the installed software has changed since the examination"

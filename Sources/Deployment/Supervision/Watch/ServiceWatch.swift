@@ -1,5 +1,5 @@
 // Judges a service that somebody else has started, for `glm-agent watch`. The machines of the agent decide: `Canary`,
-// `Verdicts`, `ShardMachine` and `GroupMachine`. This file connects them, and records their decisions as events.
+// `CanaryAnalysis`, `ShardMachine` and `GroupMachine`. This file connects them, and records their decisions as events.
 
 public import Base
 import Profiles
@@ -34,12 +34,12 @@ public struct ServiceWatch: Sendable {
     /// The oldest comes first.
     public private(set) var events: [WatchEvent] = []
     public private(set) var canary = Canary()
-    private var verdicts = Verdicts()
+    private var analysis = CanaryAnalysis()
     private let timing = Timing()
 
     public init(_ settings: Settings) { self.settings = settings }
 
-    public var warnings: [CanaryWarning] { verdicts.warnings }
+    public var warnings: [CanaryWarning] { analysis.warnings }
 
     /// The worst result of a group. A router gets no tests under traffic, so that does not count against the service.
     public var result: WatchResult {
@@ -60,7 +60,7 @@ public struct ServiceWatch: Sendable {
 
     private var isInFirstRound: Bool {
         canary.tests.contains { route, test in
-            guard !route.isEntry, test.trouble == nil else { return false }
+            guard !route.isEntry, test.streak == nil else { return false }
             return groups.contains {
                 route.engines.contains($0.shard) && $0.hasRankToTest(afterTests: test.turn)
             }
@@ -80,7 +80,7 @@ public struct ServiceWatch: Sendable {
         }
         var requests = settings.sendsTests ? test(at: now, wall: wall).map(Request.test) : []
         for index in groups.indices {
-            groups[index].judge(canary, verdicts, settings, at: now, wall: wall)
+            groups[index].judge(canary, analysis, settings, at: now, wall: wall)
             guard let kind = groups[index].dueProbe(settings, at: now, wall: wall) else { continue }
             requests.append(.probe(groups[index].shard, kind))
         }
@@ -109,7 +109,7 @@ public struct ServiceWatch: Sendable {
             tested.contains { $0.shard == prefill && $0.server.partners.contains(decode.group) }
         }
         canary.watch(engines, canPair: canPair, at: now)
-        verdicts.judge(canary, timing, at: now, wall: wall)
+        analysis.judge(canary, timing, at: now, wall: wall)
         guard let interval = timing.canaryInterval else { return [] }
         return canary.calls(every: isInFirstRound ? Self.firstRoundInterval : interval, at: now)
     }

@@ -125,10 +125,10 @@ public struct WatchedGroup: Sendable {
     // MARK: - The result
 
     mutating func judge(
-        _ canary: Canary, _ verdicts: Verdicts, _ settings: ServiceWatch.Settings, at now: Instant,
+        _ canary: Canary, _ analysis: CanaryAnalysis, _ settings: ServiceWatch.Settings, at now: Instant,
         wall: WallTime
     ) {
-        health = verdicts[shard]
+        health = analysis[shard]
         let master = RankView(
             node: NodeID(server.http.host), rank: .master, absentSince: nil, hasReported: true,
             report: probes.report)
@@ -142,7 +142,7 @@ public struct WatchedGroup: Sendable {
         verdict = decision.verdict(on: view, at: now)
         forecast = restartForecast(view, at: wall)
         (result, reason) =
-            resultOfDecision(decision) ?? resultOfTests(canary, verdicts)
+            resultOfDecision(decision) ?? resultOfTests(canary, analysis)
             ?? resultOfReadings(settings)
     }
 
@@ -152,7 +152,7 @@ public struct WatchedGroup: Sendable {
         case .failing(let finding, let time, let proven):
             failing = (finding, wall + (.zero - time), proven > .zero)
         case .neverAnswered(let finding): failing = (finding, nil, false)
-        case .unknown, .sound, .busy: return nil
+        case .unknown, .healthy, .busy: return nil
         }
         guard
             let wait = view.waitBeforeEnd(
@@ -177,15 +177,15 @@ public struct WatchedGroup: Sendable {
     }
 
     /// Nil if the group gets no tests.
-    private func resultOfTests(_ canary: Canary, _ verdicts: Verdicts) -> (
+    private func resultOfTests(_ canary: Canary, _ analysis: CanaryAnalysis) -> (
         WatchResult, WatchReason?
     )? {
         let tests = canary.tests.filter { $0.key.engines.contains(shard) }.sorted {
             $0.key < $1.key
         }
         guard !tests.isEmpty, let engine = canary.subjects[shard]?.engine else { return nil }
-        let report = verdicts.report(of: shard, hasPassed: hasPassed)
-        if case .sound = health {
+        let report = analysis.report(of: shard, hasPassed: hasPassed)
+        if case .healthy = health {
             if hasPassed { return (.right, nil) }
             if isRouter { return nil }
             let isLearning = tests.contains { canary.key.isLearning(engine, turn: $0.value.turn) }
@@ -198,11 +198,11 @@ public struct WatchedGroup: Sendable {
         }
         if report.result == .unverified { return (.unverified, .tests(report)) }
         for (route, test) in tests {
-            guard let trouble = test.trouble else { continue }
+            guard let streak = test.streak else { continue }
             let finding = CanaryFinding(
-                route: route.engines.map(\.group), rank: trouble.call.rank, trouble.symptom, .alone,
-                since: trouble.lastGood)
-            let isRefused = test.outcome == .refused && trouble.isConfirmed
+                route: route.engines.map(\.group), rank: streak.call.rank, streak.symptom, .alone,
+                since: streak.lastGood)
+            let isRefused = test.outcome == .refused && streak.isConfirmed
             return (isRefused ? .unverified : .pending, .routeFails(finding))
         }
         // A router gets no further test while the service has users.

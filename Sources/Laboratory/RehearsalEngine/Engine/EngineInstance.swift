@@ -90,8 +90,8 @@ public final class EngineInstance {
             take(targeted.fault)
             if targeted.fault == .crashAtStart { return }
         }
-        if let objection = HostChecks.objection(settings, arguments, on: loop) {
-            return die("HCCL: \(objection)")
+        if let refusal = HostChecks.refusal(settings, arguments, on: loop) {
+            return die("HCCL: \(refusal)")
         }
         if arguments.role == .prefill, arguments.nodeRank == 0 { openBootstrap() }
         bind(arguments.internalPorts[...], until: loop.now + settings.portTimeout)

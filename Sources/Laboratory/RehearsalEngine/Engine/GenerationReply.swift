@@ -16,7 +16,7 @@ final class GenerationReply {
     var rank = 0
     var stage: RequestStage?
     /// How many of its first tokens come from the right weights.
-    var soundTokens = Int.max
+    var rightTokens = Int.max
     /// These run when the response ends.
     var onEnd: [() -> Void] = []
     private(set) var isOver = false
@@ -123,7 +123,7 @@ final class GenerationReply {
             isLast ? ["type": "length", "length": JSONValue(tokens.count)] : .null
         return [
             "text": .string(
-                Vocabulary.text(of: tokens, after: request.prompt, soundTokens: soundTokens)),
+                Vocabulary.text(of: tokens, after: request.prompt, rightTokens: rightTokens)),
             "output_ids": .array(tokens.map { .integer(Int64($0)) }),
             "meta_info": [
                 "id": .string(requestID), "finish_reason": reason,

@@ -74,7 +74,7 @@ struct GenerationService {
     private func output(_ sequence: ToySequence, _ reply: GenerationReply) {
         if sequence.tokens.count > 1 { load.countToken(of: reply.rank) }
         if inference.otherWeights != nil {
-            reply.soundTokens = min(reply.soundTokens, arguments.role == .decode ? 1 : 0)
+            reply.rightTokens = min(reply.rightTokens, arguments.role == .decode ? 1 : 0)
         }
         if sequence.isComplete { load.release(reply) }
         children.detokenizer.pass {
@@ -149,7 +149,7 @@ struct GenerationService {
                     )
                 }
                 if let error = partners.meet(prompt.sender) { return fail(error) }
-                if !prompt.isSound { reply.soundTokens = 0 }
+                if !prompt.isSound { reply.rightTokens = 0 }
                 let sequence = ToySequence(
                     continuing: prompt.cache, tokenLimit: reply.request.tokenLimit)
                 generate(reply, sequence)

@@ -7,7 +7,7 @@ import Glibc
 
 enum HostChecks {
     /// Why the collectives cannot start. Nil if they can.
-    static func objection(
+    static func refusal(
         _ settings: EngineSettings, _ arguments: EngineArguments, on loop: Loop
     ) -> String? {
         let present = interfaceNames()

@@ -43,7 +43,7 @@ enum Vocabulary {
     }
 
     /// The text of an answer. Like every trained model, this one continues a prompt that repeats its words three times.
-    static func text(of tokens: [UInt64], after prompt: String, soundTokens: Int) -> String {
+    static func text(of tokens: [UInt64], after prompt: String, rightTokens: Int) -> String {
         // The special tokens before the words end with this character.
         let body = prompt.utf8.count < 1000 ? prompt.split(separator: ">").last : nil
         let words = body?.split(separator: " ") ?? []
@@ -52,7 +52,7 @@ enum Vocabulary {
             return text(of: tokens)
         }
         return tokens.enumerated().map { index, token in
-            index < soundTokens ? String(period[index % period.count]) : text(of: [token])
+            index < rightTokens ? String(period[index % period.count]) : text(of: [token])
         }.joined(separator: " ")
     }
 

@@ -113,9 +113,9 @@ final class WorldMeeting {
     private func introduce(_ link: RankLink, _ hello: RankMessage?) {
         guard let hello, hello.type == .hello else { return link.close() }
         let (rank, name) = (hello.nodeRank, link.peerName)
-        if let objection = objection(to: rank, sizes: hello.text) {
-            link.sendLast(RankMessage(type: .refused, text: objection))
-            return fail("\(name) was refused: \(objection)")
+        if let refusal = refusal(to: rank, sizes: hello.text) {
+            link.sendLast(RankMessage(type: .refused, text: refusal))
+            return fail("\(name) was refused: \(refusal)")
         }
         adopt(link, rank: rank)
         guard arguments.nodeRank == 0 else { return reportWhenMeshed() }
@@ -126,7 +126,7 @@ final class WorldMeeting {
         }
     }
 
-    private func objection(to rank: Int, sizes: String) -> String? {
+    private func refusal(to rank: Int, sizes: String) -> String? {
         guard (0..<arguments.nodeCount).contains(rank) else {
             return "node rank \(rank) is outside the \(arguments.nodeCount) nodes of this world"
         }

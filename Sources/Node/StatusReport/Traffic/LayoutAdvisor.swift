@@ -116,7 +116,7 @@ struct LayoutAdvisor {
         if decode[.queued] >= queue { return 1 }
         let cache =
             decode[.awaitingRoom] >= queue
-            ? 1 : min(1, decode.meanCacheUsage / Verdict.usableCacheShare)
+            ? 1 : min(1, decode.meanCacheUsage / BottleneckAnalysis.usableCacheShare)
         // A request has its room in decode while it waits for prefill. Enough prefill groups would free that room.
         let needed = decode[.tokenGapSeconds] + prefill[.prefillSeconds] + prefill[.transferSeconds]
         let held = needed + (chain.isMixed ? 0 : prefill[.queueSeconds])

@@ -100,11 +100,11 @@ struct RequestChain {
 extension TrafficStatus {
     init(_ groups: [GroupMetrics], targets: Targets, advisor: LayoutAdvisor? = nil) {
         let chain = RequestChain(groups)
-        var verdict = Verdict(chain: chain, targets: targets)
+        var analysis = BottleneckAnalysis(chain: chain, targets: targets)
         let lacking = Bottleneck(lacking: groups)
-        let advice = advisor?.advice(for: (lacking ?? verdict.bottleneck).kind)
-        verdict.hasLayout = advice?.command != nil
-        var bottleneck = lacking ?? verdict.bottleneck
+        let advice = advisor?.advice(for: (lacking ?? analysis.bottleneck).kind)
+        analysis.hasLayout = advice?.command != nil
+        var bottleneck = lacking ?? analysis.bottleneck
         bottleneck.advice = advice
         let measured = groups.filter { $0.metrics != nil }
         // A stage without a measured group is left out. A zero would claim that no request is there.

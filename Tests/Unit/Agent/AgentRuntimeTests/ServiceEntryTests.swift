@@ -131,7 +131,7 @@ import YAML
         for deployment in [own, running] {
             #expect(try parse(deployment.file.masked().text).deployment == deployment)
             #expect(try Deployment(json: deployment.json) == deployment)
-            #expect(Allowance(own: own).objection(to: deployment, on: NodeID("a")) == nil)
+            #expect(Allowance(own: own).refusal(to: deployment, on: NodeID("a")) == nil)
         }
     }
 
@@ -142,9 +142,9 @@ import YAML
     func `a node objects to a key file or a fallback that its file does not allow`(
         settings: String, entry: String
     ) throws {
-        let objection = try Allowance(own: read("")).objection(
+        let refusal = try Allowance(own: read("")).refusal(
             to: read(settings), on: NodeID("a"))
-        #expect(objection?.text.contains("`\(entry)`") == true)
+        #expect(refusal?.text.contains("`\(entry)`") == true)
     }
 
     @Test func `an order can choose a former deployment only while it runs or is a safe rollback`()
@@ -156,7 +156,7 @@ import YAML
         let allowance = Allowance(own: own, former: [open, old])
         func allowed(current: Deployment, rollbacks: [Deployment]) -> [Bool] {
             let orders = allowance.forOrders(current: [current], rollbacks: rollbacks)
-            return [open, old].map { orders.objection(to: $0, on: NodeID("a")) == nil }
+            return [open, old].map { orders.refusal(to: $0, on: NodeID("a")) == nil }
         }
         #expect(allowed(current: open, rollbacks: []) == [true, false])
         #expect(allowed(current: own, rollbacks: [open, old]) == [false, true])

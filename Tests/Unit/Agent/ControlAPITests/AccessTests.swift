@@ -82,7 +82,7 @@ import WireProtocol
         ]
         for (node, severity) in table {
             let answer = ProblemsAnswer(
-                status, distrust: [Credential.Objection.revoked.text(about: NodeID(node))],
+                status, distrust: [Credential.Refusal.revoked.text(about: NodeID(node))],
                 revoked: [NodeID("node-4"), NodeID(status.node)])
             #expect(answer.problems.map(\.severity) == [severity], "\(node)")
         }

@@ -110,7 +110,7 @@ final class RememberingAgent: ControlSource {
         state = ReplicatedState()
         state.plan = Plan(epoch: Epoch(1), groups: [group], spares: [])
         state.adopt(InstanceID(group.name, Generation(generation)), group, Self.stamp)
-        (state.ledger, state.nextSequence) = ([], 1)
+        (state.events, state.nextSequence) = ([], 1)
     }
 
     private var groups: [ClusterStatus.Group] {

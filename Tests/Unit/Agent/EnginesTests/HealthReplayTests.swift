@@ -17,7 +17,7 @@ import Testing
 
     private func replay(_ name: String) throws -> Outcome {
         var canary = Canary()
-        var verdicts = Verdicts()
+        var analysis = CanaryAnalysis()
         var outcome = Outcome()
         // A recording stops at the real end, and a replay sees the processes a little later.
         var timing = Timing()
@@ -27,15 +27,15 @@ import Testing
         {
             let record = try HealthRecord(json: JSONValue(parsing: Array(line.utf8)))
             canary.replay(record)
-            verdicts.judge(canary, timing, at: record.instant, wall: record.wall)
+            analysis.judge(canary, timing, at: record.instant, wall: record.wall)
             for shard in record.engines.map(\.shard) {
                 var view = GroupView(ranks: [])
-                view.health = verdicts[shard]
+                view.health = analysis[shard]
                 if view.health.finding != nil { outcome.blamed.insert(shard.group.name) }
                 if view.mustEndForTests(timing, awaitsNetwork: false) {
                     outcome.ended.insert(shard.group.name)
                 }
-                if verdicts.report(of: shard, hasPassed: true).delay != nil {
+                if analysis.report(of: shard, hasPassed: true).delay != nil {
                     outcome.hasWaited = true
                 }
             }

@@ -368,14 +368,14 @@ struct InventoryTests {
         let loop = try Loop()
         let collector = InventoryCollector(
             loop, root: HostRoot(node.directory), environment: node.environment)
-        var sound: [String: Bool?] = [:]
+        var healthy: [String: Bool?] = [:]
         for address in ["192.4.2.199", "192.4.2.197", "192.4.2.195"] {
             collector.ping(from: DieID(0), to: address) {
-                sound[address] = $0.value?.isSound
+                healthy[address] = $0.value?.isHealthy
             }
         }
-        #expect(loop.run(within: timeout) { sound.count == 3 })
-        #expect(sound == ["192.4.2.199": true, "192.4.2.197": false, "192.4.2.195": false])
+        #expect(loop.run(within: timeout) { healthy.count == 3 })
+        #expect(healthy == ["192.4.2.199": true, "192.4.2.197": false, "192.4.2.195": false])
     }
 
     // MARK: - What others are told

@@ -49,10 +49,10 @@ import Testing
         let directory = "/tmp/glm-model-\(UInt64.random(in: 0...(.max)))"
         try Files.makeDirectories(directory)
         defer { try? Files.removeTree(directory) }
-        let sound: [String: String?] = [
+        let intact: [String: String?] = [
             "config.json": "{}", "tokenizer.json": "{}\n", "a.safetensors": Self.tensors(),
         ]
-        for case (let name, let text?) in sound.merging(changes, uniquingKeysWith: { $1 }) {
+        for case (let name, let text?) in intact.merging(changes, uniquingKeysWith: { $1 }) {
             try Files.replace("\(directory)/\(name)", with: Array(text.utf8))
         }
         let found = ModelReader.read(directory, try weightFiles(in: directory))

@@ -43,7 +43,7 @@ struct VendorToolTests {
         var pings: [Fact<FabricPing>] = []
         for die in 0..<4 { fabric.ping(from: DieID(die), to: "192.0.2.1") { pings.append($0) } }
         _ = loop.run(within: timeout) { pings.count == 4 }
-        #expect(pings.map(\.value?.isSound) == [true, true, nil, true])
+        #expect(pings.map(\.value?.isHealthy) == [true, true, nil, true])
         #expect(pings.compactMap(\.gap?.complaint) == [.busy])
         #expect(node.calls.map { $0.split(separator: " ")[2] }.joined() == "011223")
         #expect(node.violations.isEmpty)

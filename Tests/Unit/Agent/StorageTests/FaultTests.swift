@@ -25,18 +25,18 @@ import Testing
         }
 
         private let record = Mutex(Record())
-        private let refusal: @Sendable (Int, DiskCall) -> DiskVerdict
+        private let refusal: @Sendable (Int, DiskCall) -> DiskOutcome
 
-        init(_ refusal: @escaping @Sendable (Int, DiskCall) -> DiskVerdict = { _, _ in .passes }) {
+        init(_ refusal: @escaping @Sendable (Int, DiskCall) -> DiskOutcome = { _, _ in .passes }) {
             self.refusal = refusal
         }
 
         func watch(_ directory: String) {
             DiskGate.setGuard(of: directory) { call in
                 let place = self.record.withLock { $0.calls.count }
-                let verdict = self.refusal(place, call)
-                self.record.withLock { $0.calls.append((call, verdict != .passes)) }
-                return verdict
+                let outcome = self.refusal(place, call)
+                self.record.withLock { $0.calls.append((call, outcome != .passes)) }
+                return outcome
             }
         }
 

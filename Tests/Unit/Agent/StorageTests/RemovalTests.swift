@@ -48,9 +48,9 @@ import Testing
             do {
                 let bench = try StoreBench(directory)
                 _ = try bench.persist(steps.map(\.request))
-                #expect(try check(bench) == .sound)
+                #expect(try check(bench) == .intact)
                 try Files.removeTree(directory + part)
-                #expect(try check(bench) == .sound)
+                #expect(try check(bench) == .intact)
             }
             #expect(try StoreBench(directory).opened.state == steps.last?.after)
         }
@@ -79,7 +79,7 @@ import Testing
                         passed.next() <= limit ? .passes : .fails(EIO)
                     }
                     defer { DiskGate.setGuard(of: directory, nil) }
-                    isComplete = try check(bench) == .sound
+                    isComplete = try check(bench) == .intact
                 }
                 do {
                     let next = try StoreBench(directory).opened
@@ -100,7 +100,7 @@ import Testing
             _ = try bench.persist(steps.map(\.request))
             #expect(rename(directory, "\(directory).old") == 0)
             try Files.makeDirectories(directory)
-            #expect(try check(bench) == .sound)
+            #expect(try check(bench) == .intact)
             // The store holds the lock of the new directory.
             #expect(throws: StorageError.inUse(directory: directory, holder: "\(getpid())")) {
                 try StoreBench(directory)

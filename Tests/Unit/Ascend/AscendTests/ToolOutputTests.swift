@@ -73,14 +73,14 @@ import Testing
     }
 
     @Test func `a ping succeeds, is lost, or passes a faulty plane`() throws {
-        let sound = try HCCNOutput.ping(fixture("ping-sound"))
-        #expect(sound.isSound && sound.sent == 3)
+        let healthy = try HCCNOutput.ping(fixture("ping-healthy"))
+        #expect(healthy.isHealthy && healthy.sent == 3)
         let lost = try HCCNOutput.ping(fixture("ping-lost"))
-        #expect(!lost.isSound && lost.received == 0)
+        #expect(!lost.isHealthy && lost.received == 0)
         let plane = try HCCNOutput.ping(fixture("ping-bad-plane"))
-        #expect(!plane.isSound && plane.received == 3 && plane.planeResults == [3, 3, 3])
+        #expect(!plane.isHealthy && plane.received == 3 && plane.planeResults == [3, 3, 3])
         // The RoCE ping uses another format.
-        #expect(try HCCNOutput.ping("2 packets transmitted, 2 received, 0% packet loss").isSound)
+        #expect(try HCCNOutput.ping("2 packets transmitted, 2 received, 0% packet loss").isHealthy)
     }
 
     @Test func `configured addresses are assigned to their dies in numeric order`() throws {

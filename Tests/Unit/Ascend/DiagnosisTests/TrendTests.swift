@@ -1,4 +1,4 @@
-// Trouble without a word of error: numbers that stay wrong, and the way in which a log ends.
+// Problems without a word of error: numbers that stay wrong, and the way in which a log ends.
 
 import Testing
 
@@ -17,11 +17,11 @@ import Testing
         return explain(lines).first?.kind
     }
 
-    private static let sound =
+    private static let healthy =
         "#running-req: 30, token usage: 0.50, accept len: 2.80, accept rate: 0.60, #prealloc-req: 0, "
         + "#transfer-req: 2, #retracted-req: 0, npu graph: True, gen throughput (token/s): 900.00, #queue-req: 0"
 
-    /// What each kind changes in a sound line. A later number replaces an earlier one of the same name.
+    /// What each kind changes in a healthy line. A later number replaces an earlier one of the same name.
     private static let changes = [
         "transfers-stuck": "#running-req: 1, #transfer-req: 29",
         "handshakes-stuck": "#bootstrap-req: 40",
@@ -35,10 +35,10 @@ import Testing
     func `a state of the numbers is a finding when it has lasted, and until it ends`(id: String)
         throws
     {
-        let bad = "\(Self.sound), \(try #require(Self.changes[id]))"
-        #expect(kind([Self.sound, bad, bad]) == nil)
-        #expect(kind([Self.sound, bad, bad, bad]) == id)
-        #expect(kind([Self.sound, bad, bad, bad, Self.sound]) == nil)
+        let bad = "\(Self.healthy), \(try #require(Self.changes[id]))"
+        #expect(kind([Self.healthy, bad, bad]) == nil)
+        #expect(kind([Self.healthy, bad, bad, bad]) == id)
+        #expect(kind([Self.healthy, bad, bad, bad, Self.healthy]) == nil)
     }
 
     @Test func `many transfers are no finding while some of them end`() {

@@ -37,7 +37,7 @@ import Testing
     /// Two starts have failed in the same way.
     private static let givenUp = state(.launch, .fail, .launch, .fail, .giveUp)
 
-    private static let verdict = FailureDiagnosis(
+    private static let diagnosis = FailureDiagnosis(
         kind: "npu-memory", rank: NodeRank(1), node: NodeID("node-2"), worldRank: nil, die: 3,
         line: "NPU out of memory", time: TimeSpan(earliest: 0, latest: 0), accuser: nil,
         tiedRanks: [],
@@ -45,10 +45,10 @@ import Testing
 
     @Test func `a diagnosis is added to the last failure and recorded as an event`() {
         var state = Self.state(.launch, .fail)
-        state.amend(Self.prefill, Self.verdict, Fixture.stamp)
-        #expect(state.record(of: Self.prefill).lastFailure?.cause.diagnosis == Self.verdict)
-        #expect(state.ledger.last?.kind == .diagnosed)
-        #expect(state.ledger.last?.text.contains("rank 1 on node-2, die 3") == true)
+        state.amend(Self.prefill, Self.diagnosis, Fixture.stamp)
+        #expect(state.record(of: Self.prefill).lastFailure?.cause.diagnosis == Self.diagnosis)
+        #expect(state.events.last?.kind == .diagnosed)
+        #expect(state.events.last?.text.contains("rank 1 on node-2, die 3") == true)
     }
 
     @Test func `an unknown generation that runs is adopted if its group is known, or ended`() {
@@ -60,7 +60,7 @@ import Testing
         #expect(state.current(of: Self.prefill) == nil)
         state.launch()
         #expect(state.current(of: Self.prefill)?.generation == Generation(7))
-        #expect(state.ledger.suffix(3).map(\.kind) == [.launched, .ended, .launched])
+        #expect(state.events.suffix(3).map(\.kind) == [.launched, .ended, .launched])
     }
 
     private static let unknown = GroupName("decode-7")
@@ -105,7 +105,7 @@ import Testing
         Step.settle.take(in: &state)
         #expect(state.record(of: Self.prefill).failures == 0)
         #expect(
-            state.ledger.map(\.kind) == [
+            state.events.map(\.kind) == [
                 .deployed, .planned, .launched, .ended, .launched, .settled,
             ])
     }
@@ -147,14 +147,14 @@ import Testing
     func `the first time that a generation serves is recorded with the time since its launch`() {
         var state = Self.state(.launch)
         state.load(at: Fixture.time + .milliseconds(61_250))
-        #expect(state.ledger.last?.kind == .ready)
-        #expect(state.ledger.last?.text == "prefill-0 serves, 61.2 s after its launch")
+        #expect(state.events.last?.kind == .ready)
+        #expect(state.events.last?.text == "prefill-0 serves, 61.2 s after its launch")
         state.end()
         state.launch()
         // Another leader's clock may be behind.
         state.load(at: WallTime(millisecondsSinceEpoch: .min))
         #expect(
-            state.ledger.last?.text == "prefill-0 serves; restart of generation 1 (failure)")
+            state.events.last?.text == "prefill-0 serves; restart of generation 1 (failure)")
     }
 
     @Test func `each arrival and each loss of a node is recorded once`() {
@@ -162,13 +162,13 @@ import Testing
         var state = Self.state()
         state.notePresence(joined: [nodes[2], nodes[0]], Fixture.stamp)
         #expect(state.present == [nodes[0], nodes[2]])
-        #expect(state.ledger.last?.text == "in contact with the agents of node-1, node-3")
+        #expect(state.events.last?.text == "in contact with the agents of node-1, node-3")
         state.notePresence(joined: nodes, Fixture.stamp)
-        #expect(state.ledger.last?.node == nodes[1])
+        #expect(state.events.last?.node == nodes[1])
         state.notePresence(lost: [nodes[2], NodeID("node-9")], Fixture.stamp)
         #expect(state.present == [nodes[0], nodes[1]])
-        #expect(state.ledger.last?.text == "no contact with the agent of node-3")
-        #expect(state.ledger.last?.kind == .lost)
+        #expect(state.events.last?.text == "no contact with the agent of node-3")
+        #expect(state.events.last?.kind == .lost)
     }
 
     @Test func `frequent changes of the leader do not remove other events`() {
@@ -179,10 +179,10 @@ import Testing
                 joined: state.present.isEmpty ? [NodeID("a")] : [], lost: state.present,
                 Fixture.stamp)
         }
-        let kinds = state.ledger.map(\.kind)
+        let kinds = state.events.map(\.kind)
         #expect(kinds.prefix(3) == [.deployed, .planned, .launched])
         #expect(kinds.count { $0 == .elected } == ReplicatedState.frequentEventLimit)
-        #expect(state.ledger.last { $0.kind == .elected }?.text == "node-2 leads in term 2000")
+        #expect(state.events.last { $0.kind == .elected }?.text == "node-2 leads in term 2000")
     }
 
     /// An operator's command, the state before it, and the text that the operator reads.
@@ -280,25 +280,25 @@ import Testing
         #expect(state.record(of: Self.prefill).generation == Generation(1))
     }
 
-    @Test func `the event ledger drops its oldest events and never reuses a number`() {
+    @Test func `the event list drops its oldest events and never reuses a number`() {
         var state = Self.state()
         for index in 0..<1200 { state.take(index % 2 == 0 ? .stop(nil) : .start(nil)) }
-        #expect(state.ledger.count == ReplicatedState.ledgerLimit)
-        let numbers = state.ledger.map(\.sequence)
+        #expect(state.events.count == ReplicatedState.eventLimit)
+        let numbers = state.events.map(\.sequence)
         #expect(numbers == Array(703...1202))
         #expect(state.nextSequence == 1203)
     }
 
     @Test func `an event contains its node, group, generation and time`() {
         let state = Self.state(.launch, .fail)
-        let event = state.ledger[3]
+        let event = state.events[3]
         #expect(
             event.content == .ended(Self.prefill, Generation(1), Self.failure))
         #expect(event.sequence == 4 && event.time == Fixture.time && event.kind == .ended)
         #expect(event.node == NodeID("node-2") && event.group == Self.prefill)
         #expect(event.generation == Generation(1))
         #expect(
-            state.ledger[1].text
+            state.events[1].text
                 == "plan of epoch 1: prefill-0 on node-1+node-2, decode-0 on node-3, "
                 + "router on node-1")
     }

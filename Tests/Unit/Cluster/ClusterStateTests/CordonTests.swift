@@ -24,7 +24,7 @@ import Testing
         #expect(state.eligibility(of: second) == .draining)
         #expect(state.eligibility(of: NodeID("node-3")) == .ineligible)
         #expect(state.eligibility(of: NodeID("node-1")) == .eligible)
-        #expect(state.ledger.suffix(2).map(\.kind) == [.cordoned, .draining])
+        #expect(state.events.suffix(2).map(\.kind) == [.cordoned, .draining])
         state.take(.uncordon(second))
         #expect(state.taints.map(\.node.name) == ["node-3"])
         #expect(changesNothing(.uncordon(second), "node-2 is not cordoned; nothing changes"))
@@ -78,6 +78,6 @@ import Testing
         state.launch()
         state.take(.cordon(second, .drain))
         state.end(by: EndCause(.planChanged))
-        #expect(state.restartLedger.records.last?.isOrdered == true)
+        #expect(state.restartHistory.records.last?.isOrdered == true)
     }
 }

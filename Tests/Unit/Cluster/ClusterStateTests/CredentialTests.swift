@@ -20,11 +20,11 @@ import Testing
         return JoinToken(using: &generator, expires: Fixture.time + lifetime)
     }
 
-    private func objection(
+    private func refusal(
         to key: NodeKey, secret: Bool = false, token: Bool = false
-    ) -> Credential.Objection? {
+    ) -> Credential.Refusal? {
         state.roster.credentials[node.node, default: Credential()]
-            .objection(to: key, knowsSecret: secret, knowsToken: token, at: Fixture.time)
+            .refusal(to: key, knowsSecret: secret, knowsToken: token, at: Fixture.time)
     }
 
     private mutating func join(with key: NodeKey) {
@@ -32,11 +32,11 @@ import Testing
     }
 
     @Test mutating func `the secret lets a node join once, and then only its key counts`() {
-        #expect(objection(to: Self.old) == .unknownSecret)
-        #expect(objection(to: Self.old, secret: true) == nil)
+        #expect(refusal(to: Self.old) == .unknownSecret)
+        #expect(refusal(to: Self.old, secret: true) == nil)
         join(with: Self.old)
-        #expect(objection(to: Self.old) == nil)
-        #expect(objection(to: Self.new, secret: true) == .otherKey)
+        #expect(refusal(to: Self.old) == nil)
+        #expect(refusal(to: Self.new, secret: true) == .otherKey)
         join(with: Self.new)
         #expect(state.roster.credentials[node.node]?.key == Self.old)
     }
@@ -44,30 +44,30 @@ import Testing
     @Test mutating func `a token replaces a key once, and only until it expires`() {
         join(with: Self.old)
         state.take(.members(.invite(node, token(lasting: .zero))))
-        #expect(objection(to: Self.new, token: true) == .expiredToken)
+        #expect(refusal(to: Self.new, token: true) == .expiredToken)
         state.take(.members(.invite(node, token())))
-        #expect(objection(to: Self.old) == nil)
-        #expect(objection(to: Self.new, secret: true) == .unknownToken)
-        #expect(objection(to: Self.new, token: true) == nil)
+        #expect(refusal(to: Self.old) == nil)
+        #expect(refusal(to: Self.new, secret: true) == .unknownToken)
+        #expect(refusal(to: Self.new, token: true) == nil)
         join(with: Self.new)
-        #expect(objection(to: Self.old, secret: true, token: true) == .otherKey)
+        #expect(refusal(to: Self.old, secret: true, token: true) == .otherKey)
     }
 
     @Test mutating func `a revoked key never counts again, and its node needs a token`() {
         join(with: Self.old)
         state.take(.members(.revoke(node.node)))
         #expect(!state.roster.contains(node.node))
-        #expect(objection(to: Self.new, secret: true) == .revoked)
+        #expect(refusal(to: Self.new, secret: true) == .revoked)
         #expect(state.refusal(.members(.add(node))) == .revoked(node.node))
         state.take(.members(.invite(node, token())))
-        #expect(objection(to: Self.old, token: true) == .revokedKey)
-        #expect(objection(to: Self.new, token: true) == nil)
+        #expect(refusal(to: Self.old, token: true) == .revokedKey)
+        #expect(refusal(to: Self.new, token: true) == nil)
     }
 
     @Test mutating func `a revocation ends the unused tokens of all nodes`() {
         state.take(.members(.invite(node, token())))
         state.take(.members(.revoke(NodeID("node-1"))))
-        #expect(objection(to: Self.new, token: true) == .expiredToken)
+        #expect(refusal(to: Self.new, token: true) == .expiredToken)
     }
 
     @Test(arguments: [false, true])
@@ -75,17 +75,17 @@ import Testing
         state.take(.members(.invite(node, token())))
         if isRemoved { state.take(.members(.remove(node.node, isForced: false))) }
         state.take(.members(.uninvite(node.node)))
-        #expect(state.ledger.last?.kind == .uninvited)
-        #expect(objection(to: Self.new, token: true) == .expiredToken)
-        #expect(objection(to: Self.new, secret: true) == .unknownToken)
+        #expect(state.events.last?.kind == .uninvited)
+        #expect(refusal(to: Self.new, token: true) == .expiredToken)
+        #expect(refusal(to: Self.new, secret: true) == .unknownToken)
         #expect(state.refusal(.members(.uninvite(node.node))) == .redundant)
     }
 
     @Test mutating func `no event contains a token`() {
         let token = token()
         state.take(.members(.invite(node, token)))
-        #expect(state.ledger.last?.kind == .invited)
-        #expect(!"\(state.ledger) \(token)".contains(token.text.suffix(16)))
+        #expect(state.events.last?.kind == .invited)
+        #expect(!"\(state.events) \(token)".contains(token.text.suffix(16)))
     }
 
     @Test func `an order with an invalid address is refused`() {

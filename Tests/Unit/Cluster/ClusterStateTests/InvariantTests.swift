@@ -32,7 +32,7 @@ import Testing
             #expect([record.generation, record.generation.next].contains(now.generation), place)
             #expect(now.restarts >= record.restarts && now.failures >= 0, place)
         }
-        let numbers = state.ledger.map(\.sequence)
+        let numbers = state.events.map(\.sequence)
         #expect(zip(numbers, numbers.dropFirst()).allSatisfy { $0 < $1 }, place)
         #expect(numbers.last == state.nextSequence - 1, place)
         #expect(state.electedTerm >= before.electedTerm, place)

@@ -228,7 +228,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         world.run(for: .seconds(30))
         #expect(world.client.servingGroups(of: .prefill, in: world) == 3 && world.loads == loads)
         world.run(for: .seconds(3600))
-        let kinds = world.state.ledger.filter { $0.group == name }.suffix(6).map(\.kind)
+        let kinds = world.state.events.filter { $0.group == name }.suffix(6).map(\.kind)
         #expect(
             kinds == [.ejected, .ended, .launched, .ready, .admitted, .settled], "\(world.story)")
         #expect(world.loads == loads + 1)
@@ -255,7 +255,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         }
         world.run(for: .seconds(60))
         #expect(
-            world.state.isServing && !world.state.ledger.contains { $0.kind == .ejected },
+            world.state.isServing && !world.state.events.contains { $0.kind == .ejected },
             "\(world.story)")
     }
 
@@ -271,7 +271,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
                 && !world.state.runsEngine(on: node), "\(world.story)")
     }
 
-    @Test func `a successor that talks nonsense never replaces a sound group`() throws {
+    @Test func `a successor that talks nonsense never replaces a healthy group`() throws {
         var world = try serving("1P1D", nodes: 6)
         let (before, engines) = (world.state.deployment, world.state.current.map(\.id))
         var new = try #require(before)
@@ -324,7 +324,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
     }
 
     @Test(arguments: [Change.brokenRole, .brokenRouter])
-    func `a change that cannot start is undone without an interruption`(change: Change) throws {
+    func `a change that cannot start is rolled back without an interruption`(change: Change) throws {
         var world = try serving("1P1D", nodes: 6)
         let (loads, before) = (world.loads, world.state.deployment)
         world.give(try #require(change.order(in: world, careful)))
@@ -333,7 +333,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         #expect(world.state.deployment == before && world.loads <= loads + 1, "\(world.story)")
     }
 
-    @Test func `a change without its weights ends no group, and is undone if one must restart`()
+    @Test func `a change without its weights ends no group, and is rolled back if one must restart`()
         throws
     {
         var world = try serving("1P1D", nodes: 4)

@@ -26,7 +26,7 @@ import Testing
         state.take(.members(.add(new)))
         #expect(state.roster.nodes == nodes + [new])
         #expect(state.roster.serial == 2)
-        #expect(state.ledger.last?.kind == .added)
+        #expect(state.events.last?.kind == .added)
         let duplicate = ConfiguredNode(node: NodeID("node-6"), address: "10.0.0.5")
         #expect(state.refusal(.members(.add(duplicate))) == .conflict(new: duplicate, member: new))
         #expect(state.refusal(.members(.add(new))) == .redundant)
@@ -96,7 +96,7 @@ import Testing
         }
         #expect(state.refusal(.members(.demote(NodeID("node-4")))) != nil)
         state.take(.members(.promote(NodeID("node-1"))))
-        #expect(state.ledger.suffix(2).map(\.kind) == [.demoted, .promoted])
+        #expect(state.events.suffix(2).map(\.kind) == [.demoted, .promoted])
     }
 
     @Test
@@ -106,6 +106,6 @@ import Testing
         #expect(state.roster.nodes == [nodes[2]])
         #expect(state.roster.departures.count == 3)
         #expect(state.roster.serial > 1 << 20)
-        #expect(state.ledger.last?.kind == .recovered)
+        #expect(state.events.last?.kind == .recovered)
     }
 }

@@ -32,7 +32,7 @@ import Testing
             (5020, Service(.full)),
         ])
         #expect(
-            state.ledger.map { "\($0.kind.rawValue): \($0.text)" } == [
+            state.events.map { "\($0.kind.rawValue): \($0.text)" } == [
                 "serving: requests are answered, after 6 min without service",
                 "not-serving: no request is answered, because of a lost node: no decode group answers",
                 "serving: requests are answered, after 7 min without service",
@@ -47,7 +47,7 @@ import Testing
 
     @Test func `a reduction that ends with an outage is restored too`() {
         let state = state(after: [(0, reduced), (10, lost), (20, Service(.full))])
-        #expect(state.ledger.map(\.kind) == [.serving, .reduced, .notServing, .serving, .restored])
+        #expect(state.events.map(\.kind) == [.serving, .reduced, .notServing, .serving, .restored])
     }
 
     @Test func `the same service is not recorded twice`() {
@@ -69,7 +69,7 @@ import Testing
         let downtime = state.service.downtime(by: .nodeLost, at: time(last))
         #expect((29 * 4 * 60 + 60...30 * 4 * 60).contains(Int(downtime.inSeconds)))
         #expect(state.service.downtime(by: .nodeLost, at: time(last + 30 * Self.day)) == .zero)
-        #expect(state.ledger.count == 2 * ReplicatedState.frequentEventLimit)
+        #expect(state.events.count == 2 * ReplicatedState.frequentEventLimit)
     }
 
     @Test(arguments: [Int64.min, -1, .max]) func `a wrong clock causes no crash`(clock: Int64) {

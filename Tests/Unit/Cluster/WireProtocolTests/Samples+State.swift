@@ -184,7 +184,7 @@ extension Sample {
         ),
         (
             "a restart",
-            changed { $0.restartLedger = RestartLedger(records: [restart], tallies: [tally]) }
+            changed { $0.restartHistory = RestartHistory(records: [restart], tallies: [tally]) }
         ),
         ("the full service", changed { $0.service.current = Service(.full) }),
         (
@@ -303,7 +303,7 @@ extension Sample {
         let group = decode.name
         let capacity = [RoleCapacity(.prefill, serving: 3, wanted: 4)]
         let brokenPair = CanaryFinding(route: [group], .timeout, .unexplained, since: time)
-        let contents: [LedgerEvent.Content] = [
+        let contents: [ClusterEvent.Content] = [
             .deployed(revision: 2, profile: "p", atOnce: false), .rolloutAtOnce(profile: "p"),
             .fellBack(revision: 3, profile: "p", wanted: 2),
             .retried(revision: 4, profile: "p", wanted: 2),

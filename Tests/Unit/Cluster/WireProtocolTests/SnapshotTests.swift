@@ -32,7 +32,7 @@ import WireProtocol
             #expect(restored.store.digest == replica.store.digest, "seed \(seed), step \(step)")
             replica = restored
         }
-        #expect(state.ledger.count > 100, "seed \(seed): too little happened")
+        #expect(state.events.count > 100, "seed \(seed): too little happened")
     }
 
     private static func change(

@@ -1,4 +1,4 @@
-// Tests the values of a benchmark: the number of requests, the result of bench_serving, and the verdict.
+// Tests the values of a benchmark: the number of requests, the result of bench_serving, and the outcome.
 
 import Base
 import Profiles
@@ -34,7 +34,7 @@ import Testing
         }
     }
 
-    // MARK: - The verdict
+    // MARK: - The outcome
 
     private func profile(_ name: String) throws -> Profile {
         try #require(ProfileCatalog.published.first { $0.name.hasSuffix(name) })
@@ -42,28 +42,28 @@ import Testing
 
     @Test func `each deployment is judged by the target of its own profile`() throws {
         let measured = LatencySummary(mean: 30, median: 1, p99: 1)
-        let fast = BenchmarkVerdict(
-            measured, of: try profile("in64k-out1k-20ms"), objection: nil)
-        let slow = BenchmarkVerdict(
-            measured, of: try profile("1p1d-32p-in64k-out1k-50ms"), objection: nil)
+        let fast = BenchmarkOutcome(
+            measured, of: try profile("in64k-out1k-20ms"), refusal: nil)
+        let slow = BenchmarkOutcome(
+            measured, of: try profile("1p1d-32p-in64k-out1k-50ms"), refusal: nil)
         #expect(fast == .missed(measured: 30, target: 20))
         #expect(slow == .met(measured: 30, target: 50))
         let equal = LatencySummary(mean: 20, median: 1, p99: 1)
         #expect(
-            BenchmarkVerdict(equal, of: try profile("in64k-out1k-20ms"), objection: nil).word
+            BenchmarkOutcome(equal, of: try profile("in64k-out1k-20ms"), refusal: nil).word
                 == "met")
     }
 
-    @Test func `if there is an objection there is no verdict, but the target is still shown`()
+    @Test func `a refused comparison is not judged, but the target is still shown`()
         throws
     {
-        let verdict = BenchmarkVerdict(
+        let outcome = BenchmarkOutcome(
             LatencySummary(mean: 1, median: 1, p99: 1), of: try profile("in64k-out1k-20ms"),
-            objection: "rehearsal: figures say nothing about NPUs")
+            refusal: "rehearsal: figures say nothing about NPUs")
         #expect(
-            verdict.sentence
+            outcome.sentence
                 == "rehearsal: figures say nothing about NPUs; target (20 ms) not judged")
-        #expect(verdict.word == "not judged")
+        #expect(outcome.word == "not judged")
     }
 
     @Test(arguments: [

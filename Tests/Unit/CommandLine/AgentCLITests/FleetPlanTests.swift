@@ -207,7 +207,7 @@ import Testing
             console.harmless("\u{1B}[2J\u{9B}\r\u{1B}[1mx\n") == "\u{FFFD}[2J\u{FFFD} \u{1B}[1mx\n")
     }
 
-    @Test func `the verdict of a long status is also at its end`() {
+    @Test func `the summary of a long status is also at its end`() {
         let lines = StatusView(status: StatusSamples.backoff).text(rows: 10).split(separator: "\n")
         #expect(Array(lines.suffix(2)) == Array(lines.prefix(2)))
     }

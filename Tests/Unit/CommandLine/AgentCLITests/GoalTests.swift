@@ -161,14 +161,14 @@ import Testing
         #expect(pending(goal, status(state: .starting)) == ["decode-0"])
     }
 
-    @Test func `an undone change ends the wait with its cause, unless it was undone before`() {
+    @Test func `a rolled-back change ends the wait with its cause, unless it was rolled back before`() {
         var now = status()
         now.undone = .init(
             revision: 2, group: "decode-0", generation: 2, why: "exit code 1", failure: nil)
         let obstacle = RolloutGoal().progress(at: now).pending.first?.obstacle
         #expect(pending(RolloutGoal(), now) == ["the change!"])
         #expect(obstacle?.text.contains("decode-0 failed: exit code 1") == true)
-        #expect(pending(RolloutGoal(undoneBefore: 2), now) == [])
+        #expect(pending(RolloutGoal(rolledBackBefore: 2), now) == [])
     }
 
     @Test func `without a terminal, only a change is printed`() {

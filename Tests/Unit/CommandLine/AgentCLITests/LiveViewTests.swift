@@ -142,7 +142,7 @@ import Testing
 
 @Suite struct EventViewTests {
     private func event(
-        _ kind: LedgerEvent.Kind, _ group: String?, _ node: String?, _ text: String,
+        _ kind: ClusterEvent.Kind, _ group: String?, _ node: String?, _ text: String,
         log: [String] = []
     )
         -> EventDocument

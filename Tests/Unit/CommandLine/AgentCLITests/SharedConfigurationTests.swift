@@ -51,7 +51,7 @@ import Profiles
         changed.profile = old.profile.scaled(to: [.prefill: 2])
         let allowed = try [old, #require(old.fallingBack(to: 0)), changed].map { deployment in
             try [[], [old]].map {
-                try allowance(text.forNodes(allowing: $0)).objection(
+                try allowance(text.forNodes(allowing: $0)).refusal(
                     to: deployment, on: NodeID("a")) == nil
             }
         }

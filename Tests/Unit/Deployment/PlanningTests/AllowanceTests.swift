@@ -27,11 +27,11 @@ import Testing
         deployment(.container(ContainerImage(name: name, dockerOptions: options, mounts: mounts)))
     }
 
-    private func objection(to deployment: Deployment, _ lists: [AllowList: [String]] = [:])
+    private func refusal(to deployment: Deployment, _ lists: [AllowList: [String]] = [:])
         -> String?
     {
         Allowance(own: Self.image("hub:5000/sglang:1"), lists: lists)
-            .objection(to: deployment, on: NodeID("node-1"))?.text
+            .refusal(to: deployment, on: NodeID("node-1"))?.text
     }
 
     @Test func `every published profile, other weights and another tag need no setting`() {
@@ -43,7 +43,7 @@ import Testing
             Self.deployment(model: "/data/glm-2"), Self.image("hub:5000/sglang:2"),
             Self.variable("HCCL_BUFFSIZE", "900"),
         ]
-        for deployment in published + changed { #expect(objection(to: deployment) == nil) }
+        for deployment in published + changed { #expect(refusal(to: deployment) == nil) }
     }
 
     private static let refused: [(Deployment, AllowList, String)] = [
@@ -84,9 +84,9 @@ import Testing
     func `another program, directory, image or setting needs an entry in the file`(case index: Int)
     {
         let (deployment, kind, entry) = Self.refused[index]
-        let text = objection(to: deployment)
+        let text = refusal(to: deployment)
         #expect(text?.contains("allow.\(kind.rawValue)") == true, "\(entry): \(text ?? "allowed")")
-        #expect(objection(to: deployment, [kind: [entry]]) == nil)
+        #expect(refusal(to: deployment, [kind: [entry]]) == nil)
     }
 
     @Test(arguments: [
@@ -96,15 +96,15 @@ import Testing
         let deployment = Self.deployment {
             $0.arguments.append(Argument("--tokenizer-path", [path]))
         }
-        #expect(objection(to: deployment)?.contains("allow.directories") == true)
+        #expect(refusal(to: deployment)?.contains("allow.directories") == true)
     }
 
-    @Test func `an objection shows no key`() {
+    @Test func `a refusal shows no key`() {
         let url = Self.deployment {
             $0.arguments.append(Argument("--tokenizer-path", ["https://PRIVATE@host/tokenizer"]))
         }
-        #expect(objection(to: url)?.contains("PRIVATE") == false)
-        let text = objection(to: Self.deployment(.command(["run", "--api-key", "PRIVATE"])))
+        #expect(refusal(to: url)?.contains("PRIVATE") == false)
+        let text = refusal(to: Self.deployment(.command(["run", "--api-key", "PRIVATE"])))
         #expect(text?.contains("`run --api-key <secret>`") == true)
     }
 }

@@ -35,14 +35,14 @@ import Testing
         return result
     }
 
-    private func objection(
+    private func refusal(
         to deployment: Deployment, own: Deployment = Self.plain,
         _ lists: [AllowList: [String]] = [:]
-    ) -> Objection? {
-        Allowance(own: own, lists: lists).objection(to: deployment, on: Self.node)
+    ) -> AllowanceRefusal? {
+        Allowance(own: own, lists: lists).refusal(to: deployment, on: Self.node)
     }
 
-    private func unlisted(_ entry: String) -> Objection {
+    private func unlisted(_ entry: String) -> AllowanceRefusal {
         .unlisted(entry, in: .settings, on: Self.node)
     }
 
@@ -66,7 +66,7 @@ import Testing
         "variable GLM_REHEARSAL_FAULT crash-after:5/decode", "unset HCCL_EXEC_TIMEOUT",
     ])
     func `ordinary tuning needs no entry`(line: String) {
-        #expect(objection(to: changed(line)) == nil)
+        #expect(refusal(to: changed(line)) == nil)
     }
 
     @Test(arguments: [
@@ -96,15 +96,15 @@ import Testing
         line: String
     ) {
         let (deployment, entry) = (changed(line), String(line.split(separator: " ")[1]))
-        #expect(objection(to: deployment) == unlisted(entry))
-        #expect(objection(to: deployment, [.settings: [entry]]) == nil)
+        #expect(refusal(to: deployment) == unlisted(entry))
+        #expect(refusal(to: deployment, [.settings: [entry]]) == nil)
         #expect(
-            objection(to: changed("engine --random-seed 1", in: deployment), own: deployment) == nil
+            refusal(to: changed("engine --random-seed 1", in: deployment), own: deployment) == nil
         )
 
         var fallback = Self.plain
         fallback.fallbacks = [deployment.profile]
-        #expect(objection(to: fallback) == unlisted(entry))
+        #expect(refusal(to: fallback) == unlisted(entry))
     }
 
     @Test(arguments: [
@@ -114,7 +114,7 @@ import Testing
     func `a flag cannot hide among the values of an allowed one`(values: String) {
         let deployment = changed("engine --weight-version \(values)")
         #expect(
-            objection(to: deployment, [.settings: ["--weight-version"]])
+            refusal(to: deployment, [.settings: ["--weight-version"]])
                 == unlisted("--forward-hooks"))
     }
 
@@ -122,15 +122,15 @@ import Testing
         var deployment = Self.plain
         deployment.profile.command = ["numactl", "--interleave=all", "serve"]
         let lists: [AllowList: [String]] = [.programs: ["numactl --interleave=all serve"]]
-        #expect(objection(to: deployment, lists) == nil)
+        #expect(refusal(to: deployment, lists) == nil)
         deployment.profile.command.append("--forward-hooks=y")
-        #expect(objection(to: deployment, lists) == unlisted("--forward-hooks"))
+        #expect(refusal(to: deployment, lists) == unlisted("--forward-hooks"))
     }
 
     @Test func `an entry with a value allows only that value`() {
         let lists: [AllowList: [String]] = [.settings: ["LD_PRELOAD=/lib/a.so"]]
-        #expect(objection(to: changed("variable LD_PRELOAD /lib/a.so"), lists) == nil)
-        #expect(objection(to: changed("variable LD_PRELOAD b.so"), lists) == unlisted("LD_PRELOAD"))
+        #expect(refusal(to: changed("variable LD_PRELOAD /lib/a.so"), lists) == nil)
+        #expect(refusal(to: changed("variable LD_PRELOAD b.so"), lists) == unlisted("LD_PRELOAD"))
     }
 
     @Test func `no order removes or replaces the key of the file`() {
@@ -149,10 +149,10 @@ import Testing
             "router --queue-size 1 --api-key=mine", "engine --api-key mine", "engine --api-k mine",
         ].map { changed($0, in: own) }
         for deployment in [removed, withoutRouter, fallback, moved, composed] + replaced {
-            #expect(objection(to: deployment, own: own) == .unprotected("--api-key", on: Self.node))
+            #expect(refusal(to: deployment, own: own) == .unprotected("--api-key", on: Self.node))
         }
-        #expect(objection(to: changed("router --policy random", in: own), own: own) == nil)
-        #expect(objection(to: removed, own: own, [.settings: ["--api-key"]]) == nil)
+        #expect(refusal(to: changed("router --policy random", in: own), own: own) == nil)
+        #expect(refusal(to: removed, own: own, [.settings: ["--api-key"]]) == nil)
     }
 
     @Test func `every published profile can get an endpoint and either router`() throws {
@@ -161,7 +161,7 @@ import Testing
                 var deployment = Self.plain
                 deployment.profile = try profile.behind(.balancer(port: 6688), keyFile: nil)
                     .withRouter(router.command)
-                #expect(objection(to: deployment) == nil, "\(profile.name), \(router.name)")
+                #expect(refusal(to: deployment) == nil, "\(profile.name), \(router.name)")
             }
         }
     }

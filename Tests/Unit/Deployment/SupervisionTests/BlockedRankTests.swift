@@ -9,7 +9,7 @@ import Testing
 @Suite struct BlockedRankTests {
     private static let stopped = BlockedProcesses(stopped: [.init(77)])
     private static let stuck = BlockedProcesses(inKernel: [.init(9, scheduler: SchedulerID("TP3"))])
-    private static let blockage = RankProblem(
+    private static let blockedProblem = RankProblem(
         rankPlace(1), .loading, stopped.map(ShardReason.blocked))
 
     /// Rank 0 reports its own state, and rank 1 reports a stopped or blocked process.
@@ -29,7 +29,7 @@ import Testing
         #expect(
             end?.reason
                 == .rankFailed(
-                    Self.blockage, silentRank: RankProblem(rankPlace(0), .unresponsive, .silence)))
+                    Self.blockedProblem, silentRank: RankProblem(rankPlace(0), .unresponsive, .silence)))
         #expect(end?.logTail == ["last"])
     }
 
@@ -40,7 +40,7 @@ import Testing
         #expect(suspected.condition == .degraded && suspected.answers == .no)
         #expect(
             suspected.reason
-                == .rank(Self.blockage, silentRank: RankProblem(rankPlace(0), .ready, .silence)))
+                == .rank(Self.blockedProblem, silentRank: RankProblem(rankPlace(0), .ready, .silence)))
         group.view.ranks[0] = GroupDriver.rank(0, .ready)
         #expect(group.decide().condition == .ready)
     }
@@ -55,11 +55,11 @@ import Testing
     @Test func `rank 0 is the cause if its own process is blocked`() {
         var group = group(.unresponsive, nil, ofMaster: Self.stuck)
         let end = group.decide().end
-        let blockage = RankProblem(rankPlace(0), .unresponsive, Self.stuck.map(ShardReason.blocked))
+        let blockedProblem = RankProblem(rankPlace(0), .unresponsive, Self.stuck.map(ShardReason.blocked))
         #expect(
             end?.reason
                 == .rankFailed(
-                    blockage, silentRank: RankProblem(rankPlace(0), .unresponsive, .silence)))
+                    blockedProblem, silentRank: RankProblem(rankPlace(0), .unresponsive, .silence)))
     }
 
     @Test func `if loading makes no progress, the rank with a stopped process is the cause`() {

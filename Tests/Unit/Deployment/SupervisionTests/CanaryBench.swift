@@ -53,7 +53,7 @@ struct CanaryBench {
     /// The speed of decode. It renews its snapshot after 15 steps.
     var stepsPerSecond = 20
     private(set) var canary = Canary()
-    private(set) var verdicts = Verdicts()
+    private(set) var analysis = CanaryAnalysis()
     private(set) var second = 1000
     private(set) var calls: [CanaryCall] = []
 
@@ -69,7 +69,7 @@ struct CanaryBench {
         }
     }
 
-    mutating func forget() { (canary, verdicts, open) = (Canary(), Verdicts(), []) }
+    mutating func forget() { (canary, analysis, open) = (Canary(), CanaryAnalysis(), []) }
 
     mutating func set(_ group: String, _ condition: Condition?) {
         conditions[GroupName(group)] = condition.map { ($0, second) }
@@ -84,12 +84,12 @@ struct CanaryBench {
 
     /// The groups that fail their tests now.
     var failing: [String: CanaryFinding] {
-        engines.reduce(into: [:]) { $0[$1.shard.group.name] = verdicts[$1.shard].finding }
+        engines.reduce(into: [:]) { $0[$1.shard.group.name] = analysis[$1.shard].finding }
     }
 
     /// The groups that must end now.
     var ending: [String] {
-        engines.map(\.shard).filter { verdicts[$0].endsGroup(load: load) }.map(\.group.name)
+        engines.map(\.shard).filter { analysis[$0].endsGroup(load: load) }.map(\.group.name)
     }
 
     /// Runs until a group must end. Nil if none must within an hour.
@@ -102,12 +102,12 @@ struct CanaryBench {
 
     func report(of group: String) -> TestReport? {
         engines.first { $0.shard.group.name == group }.map {
-            verdicts.report(of: $0.shard, hasPassed: $0.isTestable)
+            analysis.report(of: $0.shard, hasPassed: $0.isTestable)
         }
     }
 
     subscript(group: String) -> Health {
-        engines.first { $0.shard.group.name == group }.map { verdicts[$0.shard] } ?? .unknown
+        engines.first { $0.shard.group.name == group }.map { analysis[$0.shard] } ?? .unknown
     }
 
     /// - Returns: all groups that were blamed meanwhile.
@@ -133,7 +133,7 @@ struct CanaryBench {
             canary.watch(engines, canPair: { _, _ in true }, at: now)
             let new = canary.calls(every: .seconds(10), at: now)
             (open, calls) = (open + new.map { ($0, second) }, calls + new)
-            verdicts.judge(canary, Timing(), at: now, wall: wall)
+            analysis.judge(canary, Timing(), at: now, wall: wall)
             blamed.formUnion(failing.keys)
         }
         return blamed

@@ -171,7 +171,7 @@ private let mixed = ["mixed-0", "mixed-1"]
         var bench = CanaryBench(pair)
         for index in pair.indices { bench.engines[index].hasRandomWeights = true }
         bench.set("prefill-0", .says("w1 w2 w3 w4"))
-        #expect(bench.run(5) == [] && bench.verdicts.warnings.isEmpty)
+        #expect(bench.run(5) == [] && bench.analysis.warnings.isEmpty)
         bench.set("prefill-0", .says("W1, w2 w3 w9"))
         #expect(bench.run(60) == [])
         bench.set("prefill-0", .says("w5 w2 w3"))
@@ -183,7 +183,7 @@ private let mixed = ["mixed-0", "mixed-1"]
         for index in pair.indices { bench.engines[index].hasRandomWeights = true }
         bench.set("decode-0", .varies)
         #expect(bench.run(300) == [])
-        #expect(bench.verdicts.warnings == [.unknownAnswers(areStable: false)])
+        #expect(bench.analysis.warnings == [.unknownAnswers(areStable: false)])
     }
 
     @Test func `a successor that talks nonsense fails, and its partner does not`() {
@@ -221,7 +221,7 @@ private let mixed = ["mixed-0", "mixed-1"]
         var bench = CanaryBench(pair)
         bench.hasCounters = false
         bench.run(60)
-        #expect(bench.verdicts.warnings == [.noProgressCounters(GroupName("decode-0"))])
+        #expect(bench.analysis.warnings == [.noProgressCounters(GroupName("decode-0"))])
         bench.set("prefill-0", fault)
         #expect(bench.run(290) == [] && bench.run(60) == ["prefill-0"])
     }
@@ -230,10 +230,10 @@ private let mixed = ["mixed-0", "mixed-1"]
         var bench = serving(pair)
         bench.set("decode-0", .rejectsDrafts)
         #expect(bench.run(30) == [])
-        #expect(bench.verdicts.warnings.map(\.text).first?.contains("usually 2.9") == true)
+        #expect(bench.analysis.warnings.map(\.text).first?.contains("usually 2.9") == true)
     }
 
-    @Test func `a sound engine gets one test for each route in each interval`() {
+    @Test func `a healthy engine gets one test for each route in each interval`() {
         var bench = serving(three)
         let before = bench.calls.count
         bench.run(1000)

@@ -222,7 +222,7 @@ struct Client {
         harmfulSince = Dictionary(
             uniqueKeysWithValues: harmful.map { ($0, harmfulSince[$0] ?? world.now) })
         for (id, since) in harmfulSince where world.now - max(since, lastChange) > .seconds(40) {
-            complain("\(id.group) harms requests beside a sound group")
+            complain("\(id.group) harms requests beside a healthy group")
         }
     }
 

@@ -1,5 +1,5 @@
 // What a leader would see of the world, with the delays of the real probes. The verdicts are those of the program:
-// `GroupMachine` judges the reports, and `Canary` and `Verdicts` judge the test requests.
+// `GroupMachine` judges the reports, and `Canary` and `CanaryAnalysis` judge the test requests.
 
 import Base
 import ClusterState
@@ -117,7 +117,7 @@ struct Leader {
         -> InstanceFacts
     {
         var (view, facts) = (ranks, InstanceFacts())
-        view.health = tester.verdicts[instance.shard(.master)]
+        view.health = tester.analysis[instance.shard(.master)]
         var machine = machines[instance.id] ?? GroupMachine(policy: SupervisionPolicy())
         var judgement = machine.decide(view, at: world.instant)
         if judgement.probesMaster {

@@ -11,7 +11,7 @@ struct Tester {
     static let interval = Duration.seconds(5)
 
     private(set) var canary = Canary()
-    private(set) var verdicts = Verdicts()
+    private(set) var analysis = CanaryAnalysis()
     private(set) var isInDoubt = false
     private var open: [(call: CanaryCall, until: Duration)] = []
     /// When an engine was last new, or did not work.
@@ -43,11 +43,11 @@ struct Tester {
                 open.append((next, world.now + next.wait))
             }
         }
-        verdicts.judge(canary, Timing(), at: now, wall: world.stamp.time)
+        analysis.judge(canary, Timing(), at: now, wall: world.stamp.time)
         let isChanging = tested.contains { instance in
             if instance.isEjected || instance.servesSince == world.stamp.time { return true }
-            switch verdicts[instance.shard(.master)] {
-            case .sound: return !world.works(instance.id)
+            switch analysis[instance.shard(.master)] {
+            case .healthy: return !world.works(instance.id)
             case .busy: return true
             case .failing(let finding, _, _): return !finding.isSlow || !instance.takesTraffic
             case .unknown, .neverAnswered: return false

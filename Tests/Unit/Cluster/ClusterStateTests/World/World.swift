@@ -97,7 +97,7 @@ struct World {
     /// What the leader says that its orders wait for.
     private(set) var held: [GroupWait] = []
     /// What the leader would do without a pause.
-    private(set) var withheld: [LedgerEvent] = []
+    private(set) var withheld: [ClusterEvent] = []
     /// No load succeeds before this time.
     var storageReturns = Duration.zero
     var leader = Leader()

@@ -7,7 +7,7 @@ import Planning
 import Supervision
 import Testing
 
-@Suite struct RestartLedgerTests {
+@Suite struct RestartHistoryTests {
     private static let prefill = GroupName("prefill-0")
     private static let failure = Fixture.cause(.failure)
 
@@ -39,7 +39,7 @@ import Testing
     private mutating func serves(at now: Int64) { state.load(at: time(now)) }
 
     private func seconds(_ part: RestartRecord.Part) -> Double? {
-        state.restartLedger.last(of: Self.prefill)?.duration(of: part)?.inSeconds
+        state.restartHistory.last(of: Self.prefill)?.duration(of: part)?.inSeconds
     }
 
     @Test mutating func `a restart is one record with its cause, leader, generations and times`() {
@@ -47,8 +47,8 @@ import Testing
         end(failed: 10_000, at: 10_300)
         launch(stopped: 10_400, at: 12_000)
         serves(at: 16_500)
-        let record = state.restartLedger.last(of: Self.prefill)
-        #expect(state.restartLedger.records.count == 1)
+        let record = state.restartHistory.last(of: Self.prefill)
+        #expect(state.restartHistory.records.count == 1)
         #expect(record?.ended == Generation(1))
         #expect(record?.launched == Generation(2))
         #expect(record?.reason == Self.failure.reason)
@@ -58,7 +58,7 @@ import Testing
         #expect(parts == [0.3, 0.1, 1.6, 4.5])
         #expect(record?.total == .milliseconds(6500))
         #expect(
-            state.ledger.last?.text
+            state.events.last?.text
                 == "prefill-0 serves, 4.5 s after its launch; restart of generation 1 (failure): "
                 + "detected after 0.3 s, stopped 0.1 s later, launched 1.6 s later, ready 4.5 s later"
         )
@@ -71,11 +71,11 @@ import Testing
         end(at: 13_000)
         launch(at: 14_000)
         serves(at: 15_000)
-        let tally = state.restartLedger.tally(of: Self.prefill)
+        let tally = state.restartHistory.tally(of: Self.prefill)
         #expect(tally.repairs == 1)
         #expect(tally.meanTimeToRepair == .seconds(5))
         #expect(tally.ends(by: .failure) == 2)
-        let served = state.restartLedger.records.map(\.readyAt?.millisecondsSinceEpoch)
+        let served = state.restartHistory.records.map(\.readyAt?.millisecondsSinceEpoch)
         #expect(served == [nil, 15_000])
     }
 
@@ -83,12 +83,12 @@ import Testing
         take(.restart(Self.prefill), at: 5000)
         launch(at: 6000)
         serves(at: 7000)
-        let record = state.restartLedger.last(of: Self.prefill)
+        let record = state.restartHistory.last(of: Self.prefill)
         #expect(record.map(RestartSummary.init)?.askedBy == "operator")
         #expect(record?.kind == .byOperator)
         #expect(seconds(.detect) == nil)
         #expect(seconds(.ready) == 1)
-        let tally = state.restartLedger.tally(of: Self.prefill)
+        let tally = state.restartHistory.tally(of: Self.prefill)
         #expect(tally.repairs == 0)
         #expect(tally.ends(by: .byOperator) == 1)
     }
@@ -105,7 +105,7 @@ import Testing
             for action in order { take(action, at: 200_000_000) }
             launch(at: 200_001_000)
             serves(at: 200_002_000)
-            #expect(state.restartLedger.tally(of: Self.prefill).repairs == 0, "\(order)")
+            #expect(state.restartHistory.tally(of: Self.prefill).repairs == 0, "\(order)")
         }
     }
 
@@ -113,18 +113,18 @@ import Testing
         end(at: 5000)
         launch(at: 6000)
         serves(at: 7000)
-        #expect(state.restartLedger.tally(of: Self.prefill).repairs == 0)
+        #expect(state.restartHistory.tally(of: Self.prefill).repairs == 0)
     }
 
     @Test mutating func `a diagnosis adds the kind of failure and the die to the record`() {
         end(at: 5000)
-        let verdict = FailureDiagnosis(
+        let diagnosis = FailureDiagnosis(
             kind: "npu-memory", rank: NodeRank(1), node: NodeID("node-2"), worldRank: nil, die: 3,
             line: "", time: TimeSpan(earliest: 0, latest: 0), accuser: nil, tiedRanks: [],
             otherFindings: [])
-        state.amend(Self.prefill, verdict, Fixture.stamp)
-        #expect(state.restartLedger.last(of: Self.prefill)?.failure == "npu-memory")
-        #expect(state.restartLedger.last(of: Self.prefill)?.die == 3)
+        state.amend(Self.prefill, diagnosis, Fixture.stamp)
+        #expect(state.restartHistory.last(of: Self.prefill)?.failure == "npu-memory")
+        #expect(state.restartHistory.last(of: Self.prefill)?.die == 3)
     }
 
     @Test mutating func `if a clock was set back, the record contains no durations`() {
@@ -135,14 +135,14 @@ import Testing
     }
 
     @Test mutating func `the oldest records are dropped, but the totals still include them`() {
-        for _ in 1...RestartLedger.limit + 5 {
+        for _ in 1...RestartHistory.limit + 5 {
             end(at: 5000)
             launch(at: 6000)
         }
-        #expect(state.restartLedger.records.count == RestartLedger.limit)
-        #expect(state.restartLedger.records.first?.ended == Generation(6))
+        #expect(state.restartHistory.records.count == RestartHistory.limit)
+        #expect(state.restartHistory.records.first?.ended == Generation(6))
         #expect(
-            state.restartLedger.tally(of: Self.prefill).ends(by: .failure)
-                == RestartLedger.limit + 5)
+            state.restartHistory.tally(of: Self.prefill).ends(by: .failure)
+                == RestartHistory.limit + 5)
     }
 }

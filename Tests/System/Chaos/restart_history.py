@@ -1,4 +1,4 @@
-"""The ledger of restarts (`GET /v1/restarts`) against what was seen from outside.
+"""The restart history (`GET /v1/restarts`) against what was seen from outside.
 
 Its records are held against processes, launches and the faults themselves: every generation that was
 replaced has one record, every record has a cause that something was done for, and its times fit. Agents
@@ -28,7 +28,7 @@ def text(record):
             f"({record['cause']}: {record['why']})")
 
 
-class RestartLedger:
+class RestartHistory:
     def __init__(self):
         self.records = {}
         self._generations = collections.defaultdict(set)
@@ -139,13 +139,13 @@ class RestartLedger:
             if round.struck:
                 failed = self._failures(round)
                 yield (None if [group for group, _, _ in failed] == [round.struck[0]]
-                       else f"{round.fault}: {round.struck[0]} was struck, the ledger has {failed}")
+                       else f"{round.fault}: {round.struck[0]} was struck, the restart history has {failed}")
 
     def the_rank_that_was_struck_is_named(self, history):
         for round in history.rounds:
             if round.names and (failed := self._failures(round)):
                 yield (None if round.struck in failed
-                       else f"{round.fault}: {round.struck} was struck, the ledger names {failed}")
+                       else f"{round.fault}: {round.struck} was struck, the restart history names {failed}")
 
     def _failures(self, round):
         records = [self.records[one] for one in round.restarts]
@@ -179,7 +179,7 @@ class RestartLedger:
         return None
 
     def the_event_of_a_restart_has_its_record(self, history):
-        """The event `ready` that ends a restart carries it as the ledger has it."""
+        """The event `ready` that ends a restart carries it as the restart history has it."""
         carried = {}
         for event in history.events.known.values():
             if event.get("restart"):

@@ -11,18 +11,18 @@ import Testing
 @testable import Engines
 
 extension EnginesTests {
-    @Suite struct LogTroubles {
+    @Suite struct LogProblems {
         /// Collects the reports of a log watch.
         private final class Ear {
             var accounts: [LogAccount] = []
-            var troubles: [String?] = []
+            var problems: [String?] = []
         }
 
         private func watch(_ bench: Workbench, _ ear: Ear) -> LogWatch {
             LogWatch(
                 bench.loop, stateDirectory: bench.state,
                 onChange: { _, account in ear.accounts.append(account) },
-                onTrouble: { _, trouble in ear.troubles.append(trouble) })
+                onProblem: { _, problem in ear.problems.append(problem) })
         }
 
         @Test func `an unreadable log is reported once, and once more when it is readable again`()
@@ -36,13 +36,13 @@ extension EnginesTests {
             let ear = Ear()
             let watch = watch(bench, ear)
             watch.follow(bench.shard, processID: nil)
-            #expect(bench.loop.run(within: timeout) { !ear.troubles.isEmpty })
-            #expect(ear.troubles.count == 1)
-            #expect(ear.troubles.first??.contains("engine.log") == true, "\(ear.troubles)")
+            #expect(bench.loop.run(within: timeout) { !ear.problems.isEmpty })
+            #expect(ear.problems.count == 1)
+            #expect(ear.problems.first??.contains("engine.log") == true, "\(ear.problems)")
             try Files.removeTree(path)
             try Files.replace(path, with: Array("all is well\n".utf8), permissions: 0o600)
-            #expect(bench.loop.run(within: timeout) { ear.troubles.count == 2 })
-            #expect(ear.troubles.last == .some(nil))
+            #expect(bench.loop.run(within: timeout) { ear.problems.count == 2 })
+            #expect(ear.problems.last == .some(nil))
             watch.close()
         }
 

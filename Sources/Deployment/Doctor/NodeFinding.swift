@@ -4,7 +4,7 @@ public import Ascend
 import Base
 
 /// The worst finding against a node.
-public struct Impairment: Codable, Hashable, Sendable {
+public struct NodeFinding: Codable, Hashable, Sendable {
     /// In increasing order.
     public enum Level: String, Codable, Hashable, Sendable, CaseIterable {
         /// Another node is preferred.
@@ -36,7 +36,7 @@ public struct Impairment: Codable, Hashable, Sendable {
                 case .passing: .passingFault
                 default: .risk
                 }
-            return Impairment(level, finding.text)
+            return NodeFinding(level, finding.text)
         }
         guard
             let worst = Level.allCases.reversed().lazy.compactMap({ level in

@@ -9,7 +9,7 @@ import Consensus
 import Membership
 
 /// Asks another node to lead while some nodes are unreachable, or some rows are unreadable.
-struct HandoverReconciler: Sendable {
+struct LeadershipTransfer: Sendable {
     /// The minimum time between two handovers. The new leader may not reach more nodes than the old one.
     private static let handoverInterval = Duration.seconds(600)
 
@@ -24,7 +24,7 @@ struct HandoverReconciler: Sendable {
         self.handedOverAt = handedOverAt
     }
 
-    mutating func reconcile(
+    mutating func step(
         _ cluster: ClusterKnowledge, unreachable: [NodeID], steps: inout StepQueue
     ) {
         guard !unreachable.isEmpty || awaitsNewerLeader(cluster) else { return }

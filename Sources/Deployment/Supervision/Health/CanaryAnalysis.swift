@@ -3,7 +3,7 @@
 public import Base
 
 /// The health of all that is tested, at one moment.
-public struct Verdicts: Sendable {
+public struct CanaryAnalysis: Sendable {
     /// So many times as slow as its peers, a group does more harm than good.
     private static let slowFactor = 4.0
     /// The time from the first failed request to a finding.
@@ -67,16 +67,16 @@ public struct Verdicts: Sendable {
             }
         }
         compareSpeeds(subjects, at: now, wall: wall)
-        for (route, test) in tests { blame(route, test, canary, at: now) }
+        for (route, test) in tests { assignBlame(route, test, canary, at: now) }
         warn(subjects, canary)
     }
 
     private mutating func credit(_ route: CanaryRoute, _ test: RouteTest) {
         if test.outcome == .busy, let wait = test.wait { delays[wait.engine] = wait.delay }
         for shard in route.engines {
-            if test.outcome == .passed, let since = test.soundSince {
-                if case .sound(let time) = self[shard], time <= test.resultAt - since { continue }
-                health[shard] = .sound(for: test.resultAt - since)
+            if test.outcome == .passed, let since = test.healthySince {
+                if case .healthy(let time) = self[shard], time <= test.resultAt - since { continue }
+                health[shard] = .healthy(for: test.resultAt - since)
             } else if self[shard] == .unknown, test.outcome != .refused {
                 health[shard] = .busy
             }
@@ -85,21 +85,21 @@ public struct Verdicts: Sendable {
 
     // MARK: - Failing routes
 
-    private mutating func blame(
+    private mutating func assignBlame(
         _ route: CanaryRoute, _ test: RouteTest, _ canary: Canary, at now: Instant
     ) {
-        guard let trouble = test.trouble, trouble.isConfirmed,
-            var clue = culprit(of: route, trouble, canary, at: now)
+        guard let streak = test.streak, streak.isConfirmed,
+            var blame = culprit(of: route, streak, canary, at: now)
         else { return }
-        if clue.engine == trouble.last.working,
-            let other = route.engines.first(where: { $0 != clue.engine })
+        if blame.engine == streak.last.working,
+            let other = route.engines.first(where: { $0 != blame.engine })
         {
-            clue = trouble.clue ?? .init(other, .unexplained)
+            blame = streak.blame ?? .init(other, .unexplained)
         }
-        guard let subject = canary.subjects[clue.engine] else { return }
+        guard let subject = canary.subjects[blame.engine] else { return }
         let finding = CanaryFinding(
-            route: route.engines.map(\.group), rank: trouble.call.rank, trouble.symptom,
-            clue.evidence, since: trouble.lastGood)
+            route: route.engines.map(\.group), rank: streak.call.rank, streak.symptom,
+            blame.evidence, since: streak.lastGood)
         let engine = subject.engine
         let hasPassed = route.isEntry ? subject.hasPassed : engine.isTestable
         // A router refuses requests while it lacks workers, and its probe tells that.
@@ -108,25 +108,25 @@ public struct Verdicts: Sendable {
             let answersUsers = canary.subjects[route.generator]?.hasAnsweredUsers(
                 within: Self.userMemory, at: now)
             if test.outcome == .refused || answersUsers == true {
-                markUnverified(clue.engine, finding.symptom)
+                markUnverified(blame.engine, finding.symptom)
             } else {
-                health[clue.engine] = .neverAnswered(finding)
+                health[blame.engine] = .neverAnswered(finding)
             }
             return
         }
 
         // The route may have failed for long because of its other side.
         let since =
-            blamed[clue.engine]?.since ?? now + (.zero - max(trouble.last.age, Self.findingDelay))
-        blamed[clue.engine] = (since, now)
-        let duration = test.resultAt - max(trouble.since, since)
-        let proven = trouble.provenSince.map { test.resultAt - max($0, since) } ?? .zero
-        if case .failing(let other, let time, let otherProven) = self[clue.engine], !other.isSlow,
+            blamed[blame.engine]?.since ?? now + (.zero - max(streak.last.age, Self.findingDelay))
+        blamed[blame.engine] = (since, now)
+        let duration = test.resultAt - max(streak.since, since)
+        let proven = streak.provenSince.map { test.resultAt - max($0, since) } ?? .zero
+        if case .failing(let other, let time, let otherProven) = self[blame.engine], !other.isSlow,
             (otherProven, time) >= (proven, duration)
         {
             return
         }
-        health[clue.engine] = .failing(finding, for: duration, provenFor: proven)
+        health[blame.engine] = .failing(finding, for: duration, provenFor: proven)
     }
 
     private mutating func markUnverified(_ shard: ShardID, _ symptom: CanaryFinding.Symptom?) {
@@ -137,18 +137,18 @@ public struct Verdicts: Sendable {
 
     /// The side of a failing route that is to blame. Nil while other routes may still show it.
     private func culprit(
-        of route: CanaryRoute, _ trouble: RouteTest.Trouble, _ canary: Canary, at now: Instant
-    ) -> RouteTest.Clue? {
-        if let clue = trouble.clue, clue.isDirect { return clue }
+        of route: CanaryRoute, _ streak: RouteTest.FailureStreak, _ canary: Canary, at now: Instant
+    ) -> RouteTest.Blame? {
+        if let blame = streak.blame, blame.isDirect { return blame }
         let siblings = canary.siblings(of: route).compactMap { other in
             canary.tests[other].map { (route: other, test: $0) }
         }
         let isWaiting = siblings.contains {
-            $0.test.askedSlot != nil && now - trouble.since < CanaryCall.longestWait
+            $0.test.askedSlot != nil && now - streak.since < CanaryCall.longestWait
         }
         guard let prefill = route.prefill else {
             let doEnginesPass =
-                !siblings.isEmpty && siblings.allSatisfy { $0.test.resultAt > trouble.since }
+                !siblings.isEmpty && siblings.allSatisfy { $0.test.resultAt > streak.since }
             let isAlone = !route.isEntry || doEnginesPass && canary.areEnginesIdle(at: now)
             return isAlone ? .init(route.generator, .alone) : nil
         }
@@ -158,24 +158,24 @@ public struct Verdicts: Sendable {
         }
         // A fault of one DP rank does not show on the others.
         let generatorServes = others(generator).contains {
-            $0.trouble == nil && $0.passedAt[trouble.call.rank] ?? .zero > trouble.since
+            $0.streak == nil && $0.passedAt[streak.call.rank] ?? .zero > streak.since
         }
         if generatorServes { return .init(prefill, .otherServes) }
         if isWaiting { return nil }
-        if others(prefill).contains(where: { $0.outcome == .passed && $0.resultAt > trouble.since })
+        if others(prefill).contains(where: { $0.outcome == .passed && $0.resultAt > streak.since })
         {
             return .init(generator, .otherServes)
         }
         let shared = route.engines.filter { engine in
-            !others(engine).isEmpty && others(engine).allSatisfy { $0.trouble != nil }
+            !others(engine).isEmpty && others(engine).allSatisfy { $0.streak != nil }
         }
-        if shared.count == 1, trouble.clue?.evidence != .neverScheduled {
+        if shared.count == 1, streak.blame?.evidence != .neverScheduled {
             return .init(shared[0], .failsWithAll)
         }
         let untried = canary.sides(of: route).filter { $0.engine.awaitsTest && !$0.hasPassed }
-        let isWeak = [nil, .reportsError, .computesWrongToken].contains(trouble.clue?.evidence)
+        let isWeak = [nil, .reportsError, .computesWrongToken].contains(streak.blame?.evidence)
         if untried.count == 1, isWeak { return .init(untried[0].engine.shard, .neverPassed) }
-        if let clue = trouble.clue { return clue }
+        if let blame = streak.blame { return blame }
         let newer = canary.sides(of: route).filter { !$0.hasPassed }
         return .init(newer.count == 1 ? newer[0].engine.shard : prefill, .unexplained)
     }

@@ -5,7 +5,7 @@ import Testing
 @testable import Node
 
 /// Tests the answer of `why --slow`. The healthy deployment serves one request per second.
-@Suite struct VerdictTests {
+@Suite struct BottleneckAnalysisTests {
     private typealias Changes = [SGLang.Metric: Double]
 
     private static let published = TrafficStatus.Targets(

@@ -6,8 +6,8 @@ public import Base
 public import Diagnosis
 public import Supervision
 
-/// One event of the ledger.
-public struct LedgerEvent: Codable, Hashable, Sendable {
+/// One event of the cluster.
+public struct ClusterEvent: Codable, Hashable, Sendable {
     /// What happened.
     public indirect enum Content: Codable, Hashable, Sendable {
         case deployed(revision: UInt64, profile: String, atOnce: Bool)
@@ -44,7 +44,7 @@ public struct LedgerEvent: Codable, Hashable, Sendable {
         /// Nil if the cordon was removed.
         case cordoned(NodeID, Cordon?)
         /// A spare has become useless, or a die has a serious fault.
-        case impaired(NodeID, Impairment)
+        case impaired(NodeID, NodeFinding)
         case added(ConfiguredNode)
         case removed(NodeID)
         case voterSet(NodeID, mayVote: Bool)
@@ -70,7 +70,7 @@ public struct LedgerEvent: Codable, Hashable, Sendable {
     /// The published names, by which operators select events.
     public enum Kind: String, Codable, Hashable, Sendable, CaseIterable {
         case deployed, planned, launched, ended, failed, settled, stopped, started, restarted
-        /// A generation is being replaced, gets its first requests, gets no more, or stays after all. A change is undone.
+        /// A generation is being replaced, gets its first requests, gets no more, or stays after all. A change is rolled back.
         case retired, admitted, withdrawn, reinstated, undone
         /// A generation fails its tests, and gets no requests until it is admitted again.
         case ejected
@@ -200,23 +200,23 @@ public struct LedgerEvent: Codable, Hashable, Sendable {
 
 extension ReplicatedState {
     /// The events that have happened after an earlier state.
-    public func events(since earlier: ReplicatedState) -> [LedgerEvent] {
-        Array(ledger.reversed().prefix { $0.sequence >= earlier.nextSequence }.reversed())
+    public func events(since earlier: ReplicatedState) -> [ClusterEvent] {
+        Array(events.reversed().prefix { $0.sequence >= earlier.nextSequence }.reversed())
     }
 
-    /// Adds an event to the ledger.
-    mutating func note(_ stamp: Stamp, _ content: LedgerEvent.Content) {
-        let event = LedgerEvent(
+    /// Adds an event to the event list.
+    mutating func note(_ stamp: Stamp, _ content: ClusterEvent.Content) {
+        let event = ClusterEvent(
             sequence: nextSequence, time: stamp.time, content: content, askedBy: stamp.askedBy)
-        ledger.append(event)
+        events.append(event)
         nextSequence += 1
         let kind = event.kind
-        if kind.isFrequent, ledger.count(where: { $0.kind == kind }) > Self.frequentEventLimit,
-            let oldest = ledger.firstIndex(where: { $0.kind == kind })
+        if kind.isFrequent, events.count(where: { $0.kind == kind }) > Self.frequentEventLimit,
+            let oldest = events.firstIndex(where: { $0.kind == kind })
         {
-            ledger.remove(at: oldest)
+            events.remove(at: oldest)
         }
-        if ledger.count > Self.ledgerLimit { ledger.removeFirst(ledger.count - Self.ledgerLimit) }
+        if events.count > Self.eventLimit { events.removeFirst(events.count - Self.eventLimit) }
     }
 
 }

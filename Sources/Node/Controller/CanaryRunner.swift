@@ -1,4 +1,4 @@
-// The leader's test requests. `Canary` plans them, and `Verdicts` judges them. This file collects their input. It needs no
+// The leader's test requests. `Canary` plans them, and `CanaryAnalysis` judges them. This file collects their input. It needs no
 // deadline of its own, because the controller decides at least once in each report interval.
 
 import Base
@@ -9,14 +9,14 @@ import Supervision
 import WireProtocol
 
 /// Tests the engines and the routers that have served.
-struct CanaryReconciler: Sendable {
+struct CanaryRunner: Sendable {
     private(set) var canary = Canary()
-    private(set) var verdicts = Verdicts()
+    private(set) var analysis = CanaryAnalysis()
     private(set) var notes: [NodeNote] = []
     /// By revision. A profile needs long to tell them.
     private var shapes: [UInt64: PassShape] = [:]
 
-    mutating func reconcile(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
+    mutating func step(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
         guard let interval = cluster.timing.canaryInterval else { return self = Self() }
         let (state, reader) = (cluster.state, ReportReading(cluster: cluster))
         let tested = state.running.compactMap { engine($0, reader) }
@@ -31,8 +31,8 @@ struct CanaryReconciler: Sendable {
                 return pair.count == 2 && state.canPair(pair[0], pair[1])
             }, at: cluster.now)
         for call in canary.calls(every: interval, at: cluster.now) { send(call, cluster, &steps) }
-        verdicts.judge(canary, cluster.timing, at: cluster.now, wall: cluster.wall)
-        notes = (verdicts.warnings + warnings(cluster)).map { .canary($0) }
+        analysis.judge(canary, cluster.timing, at: cluster.now, wall: cluster.wall)
+        notes = (analysis.warnings + warnings(cluster)).map { .canary($0) }
     }
 
     mutating func answered(
@@ -74,7 +74,7 @@ struct CanaryReconciler: Sendable {
         else { return nil }
         var engine = state.canaryEngine(of: instance)
         engine.shape = shape(of: instance, state)
-        engine.blocked = group.blockage
+        engine.blocked = group.blockedEvidence
         engine.failsProbe = master?.reason?.failsProbes ?? false
         let present = group.ranks.filter { $0.absentSince == nil }
         let metrics = present.flatMap { reader.reports[$0.node]?.metrics ?? [] }.filter {

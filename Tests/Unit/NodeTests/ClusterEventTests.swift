@@ -9,11 +9,11 @@ import Testing
 
 @testable import Simulation
 
-@Suite struct LedgerTests {
+@Suite struct ClusterEventTests {
     private func events(
-        _ kind: LedgerEvent.Kind, _ cluster: Cluster, by index: Int
-    ) throws -> [LedgerEvent] {
-        try cluster.machine(index).state.ledger.filter { $0.kind == kind }
+        _ kind: ClusterEvent.Kind, _ cluster: Cluster, by index: Int
+    ) throws -> [ClusterEvent] {
+        try cluster.machine(index).state.events.filter { $0.kind == kind }
     }
 
     @Test func `the leader, nodes and groups are each recorded once, and then nothing more`() throws
@@ -22,7 +22,7 @@ import Testing
         cluster.settle()
         cluster.pass(.seconds(2))
         let leader = try #require(cluster.leader)
-        let ledger = try cluster.machine(leader).state.ledger
+        let eventsBefore = try cluster.machine(leader).state.events
         let elected = try events(.elected, cluster, by: leader)
         #expect(elected.last?.node?.name == cluster.name(leader))
         let term = try cluster.machine(leader).consensus.term.value
@@ -35,7 +35,7 @@ import Testing
             ready.compactMap(\.group?.name).sorted() == ["decode-0", "prefill-0", "router"])
         #expect(ready.allSatisfy { $0.generation?.value == 1 })
         cluster.pass(.seconds(60))
-        #expect(try cluster.machine(leader).state.ledger == ledger)
+        #expect(try cluster.machine(leader).state.events == eventsBefore)
     }
 
     @Test func `the loss of a leader, the next election and the return are recorded`() throws {
@@ -43,14 +43,14 @@ import Testing
         cluster.settle()
         cluster.pass(.seconds(2))
         let first = try #require(cluster.leader)
-        let before = try cluster.machine(first).state.ledger.count
+        let before = try cluster.machine(first).state.events.count
         cluster.simulation.crashAgent(first)
         cluster.pass(.seconds(10))
         cluster.simulation.startAgent(first)
         cluster.settle()
         cluster.pass(.seconds(5))
         let leader = try #require(cluster.leader)
-        let new = try cluster.machine(leader).state.ledger.dropFirst(before)
+        let new = try cluster.machine(leader).state.events.dropFirst(before)
         #expect(new.last { $0.kind == .elected }?.node?.name == cluster.name(leader))
         let ofFirst = new.filter { $0.node?.name == cluster.name(first) }.map(\.kind)
         #expect(ofFirst.filter { $0 != .elected } == [.lost, .joined])

@@ -7,7 +7,7 @@ import Profiles
 import Supervision
 import Testing
 
-@Suite struct TwoTroublesTests {
+@Suite struct TwoProblemsTests {
     private func give(_ change: Change, _ world: inout World) throws {
         world.give(try #require(change.order(in: world, Strategy(mayInterrupt: false))))
     }
@@ -18,7 +18,7 @@ import Testing
             "\(world.client.complaint ?? "")\n\(world.story)", sourceLocation: sourceLocation)
     }
 
-    @Test func `a change without its weights is undone also after its fallback has begun`() throws {
+    @Test func `a change without its weights is rolled back also after its fallback has begun`() throws {
         var world = try Layout(shape: "1P1D", nodes: 4, hasFallback: true).world()
         try give(.missingWeights, &world)
         world.inject(.lose(NodeID("n1"), for: .seconds(200)))
@@ -26,7 +26,7 @@ import Testing
         expectService(world)
     }
 
-    @Test func `a failed start of the fallback does not undo a change that has no part in it`()
+    @Test func `a failed start of the fallback does not roll back a change that has no part in it`()
         throws
     {
         var world = try Layout(shape: "1P1D", nodes: 4, hasFallback: true).world()
@@ -53,7 +53,7 @@ import Testing
         #expect(world.loads - loads <= 3, "\(world.story)")
     }
 
-    @Test func `a change that was undone during a fallback is not wanted any more`() throws {
+    @Test func `a change that was rolled back during a fallback is not wanted any more`() throws {
         var world = try Layout(shape: "1P1D", nodes: 4, hasFallback: true).world()
         world.inject(.lose(NodeID("n4"), for: .seconds(1800)))
         world.run(for: .seconds(3600))
@@ -124,7 +124,7 @@ import Testing
             ("2P1D", 6, ["n1": .cutOff, "n4": .hungDriver]),
             ("2P1D", 6, ["n2": .nonsense, "n4": .otherDriver]),
         ] as [(String, Int, [String: World.Defect])])
-    func `the sound nodes are found beside two defective ones`(
+    func `the healthy nodes are found beside two defective ones`(
         shape: String, nodes: Int, defects: [String: World.Defect]
     ) throws {
         var world = try Layout(shape: shape, nodes: nodes, memfabric: "1.1.3").world(

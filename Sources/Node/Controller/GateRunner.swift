@@ -11,13 +11,13 @@ import Supervision
 import WireProtocol
 
 /// Runs the examinations, and keeps their results.
-struct GateReconciler: Sendable {
+struct GateRunner: Sendable {
     /// The maximum number of findings kept. People read them, and every view contains them.
     private static let findingsLimit = 40
 
     /// The results of the examinations before the next launch of each group.
     private(set) var gates: [GroupName: LaunchGate] = [:]
-    private var blockages: [Blockage.Key: Blockage] = [:]
+    private var obstacleStreaks: [ObstacleStreak.Key: ObstacleStreak] = [:]
 
     var nextDeadline: Instant? { gates.values.reduce(nil) { earlier($0, $1.due) } }
 
@@ -34,9 +34,9 @@ struct GateReconciler: Sendable {
         found.risks = gate.findings?.filter { $0.effect == .risk } ?? []
         found.isFresh = cluster.now < gate.foundAt + cluster.configuration.gateAge
         (found.sglang, found.transfer) = (gate.sglang, gate.transfer)
-        for (key, blockage) in blockages
+        for (key, streak) in obstacleStreaks
         where key.group == group.name && group.rank(of: key.node) != nil {
-            let lasted = blockage.seenAt - blockage.since
+            let lasted = streak.seenAt - streak.since
             if key.blamesNode {
                 found.blamedFor[key.node] = lasted
             } else {
@@ -111,7 +111,7 @@ struct GateReconciler: Sendable {
     }
 
     /// Continues every examination whose stage is over.
-    mutating func reconcile(
+    mutating func step(
         _ cluster: ClusterKnowledge, steps: inout StepQueue, using generator: inout SeededGenerator
     ) {
         for group in gates.keys.sorted() {
@@ -191,7 +191,7 @@ struct GateReconciler: Sendable {
         gate.findings = Array(findings.prefix(Self.findingsLimit))
         gate.foundAt = cluster.now
         gate.examinations += 1
-        noteBlockages(of: group, findings, cluster)
+        noteObstacleStreaks(of: group, findings, cluster)
     }
 
     /// The scripts may have lost only one of their groups. If we took its nodes, neither service could work.
@@ -204,22 +204,22 @@ struct GateReconciler: Sendable {
     }
 
     /// The gate repeats an examination with errors in each interval. So a longer pause ends a series, and so does a new revision.
-    private mutating func noteBlockages(
+    private mutating func noteObstacleStreaks(
         of group: Assignment, _ findings: [GateFinding], _ cluster: ClusterKnowledge
     ) {
         let (now, isBlocked) = (cluster.now, findings.contains { $0.effect == .blocks })
-        blockages = blockages.filter {
+        obstacleStreaks = obstacleStreaks.filter {
             now - $0.value.seenAt <= Self.longestPause(cluster)
                 && $0.value.revision == cluster.state.revision
         }
         for node in group.nodes {
             let isBlamed = findings.obstacle(of: node, among: group.nodes) != nil
             for (blamesNode, holds) in [(true, isBlamed), (false, isBlocked)] {
-                let key = Blockage.Key(group: group.name, node: node, blamesNode: blamesNode)
-                blockages[key] =
+                let key = ObstacleStreak.Key(group: group.name, node: node, blamesNode: blamesNode)
+                obstacleStreaks[key] =
                     holds
-                    ? Blockage(
-                        revision: cluster.state.revision, since: blockages[key]?.since ?? now,
+                    ? ObstacleStreak(
+                        revision: cluster.state.revision, since: obstacleStreaks[key]?.since ?? now,
                         seenAt: now) : nil
             }
         }

@@ -4,21 +4,21 @@
 import Base
 import Profiles
 
-/// The verdict on a result.
-enum BenchmarkVerdict: Hashable, Sendable {
+/// The outcome of a benchmark.
+enum BenchmarkOutcome: Hashable, Sendable {
     /// In milliseconds. The measured value is the mean.
     case met(measured: Double, target: Double)
     case missed(measured: Double, target: Double)
     case notJudged(String)
 
-    /// `objection` says why the measured TPOT must not be compared with the target; nil if it may.
-    init(_ measured: LatencySummary?, of profile: Profile, objection: String?) {
+    /// `refusal` says why the measured TPOT must not be compared with the target; nil if it may.
+    init(_ measured: LatencySummary?, of profile: Profile, refusal: String?) {
         guard let target = profile.published?.targetMilliseconds else {
-            self = .notJudged(objection ?? "the profile has no published target")
+            self = .notJudged(refusal ?? "the profile has no published target")
             return
         }
-        guard objection == nil, let mean = measured?.mean else {
-            let why = objection ?? "no TPOT was measured"
+        guard refusal == nil, let mean = measured?.mean else {
+            let why = refusal ?? "no TPOT was measured"
             self = .notJudged("\(why); target (\(shortNumber(target)) ms) not judged")
             return
         }

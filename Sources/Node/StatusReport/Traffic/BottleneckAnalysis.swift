@@ -4,7 +4,7 @@ import Base
 import Profiles
 
 /// Compares the chain of a deployment with its targets.
-struct Verdict {
+struct BottleneckAnalysis {
     typealias Bottleneck = TrafficStatus.Bottleneck
     typealias Stage = TrafficStatus.Stage
 

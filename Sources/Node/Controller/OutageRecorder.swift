@@ -6,7 +6,7 @@ import Supervision
 import WireProtocol
 
 /// Compares the service with its record.
-struct ServiceReconciler: Sendable {
+struct OutageRecorder: Sendable {
     /// A worse level or another cause is recorded once it has lasted this long. Its begin is recorded correctly all the same.
     private static let delay = Duration.seconds(2)
 
@@ -19,7 +19,7 @@ struct ServiceReconciler: Sendable {
     typealias Record = (service: Service, capacity: [RoleCapacity], since: WallTime)
 
     /// What must be recorded now.
-    mutating func reconcile(_ cluster: ClusterKnowledge, conditions: Conditions) -> Record? {
+    mutating func step(_ cluster: ClusterKnowledge, conditions: Conditions) -> Record? {
         nextDeadline = nil
         let (now, recorded) = (cluster.now, cluster.state.service.current)
         let isUnverified = cluster.state.running.contains {

@@ -8,7 +8,7 @@ public enum AllowList: String, Codable, CaseIterable, Hashable, Sendable {
 }
 
 /// What a node objects to.
-public enum Objection: Codable, Hashable, Sendable {
+public enum AllowanceRefusal: Codable, Hashable, Sendable {
     /// That list lacks the entry. Secrets in the entry are masked.
     case unlisted(String, in: AllowList, on: NodeID)
     /// `error` is the diagnostic of the profile's reader.

@@ -11,7 +11,7 @@ import Supervision
 import WireProtocol
 
 /// Records the leader, the present nodes and their keys, and changes the participants.
-struct RosterReconciler: Sendable {
+struct RosterUpdater: Sendable {
     /// The nodes whose stored state could not be checked when this leader began the cluster, or when it continued
     /// although most voters had lost their state.
     var unasked: [NodeID] = []
@@ -46,7 +46,7 @@ struct RosterReconciler: Sendable {
         if !keyed.isEmpty { next.identify(keyed, stamp) }
     }
 
-    mutating func reconcileParticipants(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
+    mutating func step(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
         guard !steps.inFlight.contains(.participants) else { return }
         if let due = nextDeadline {
             guard due <= cluster.now else { return }
