@@ -1,8 +1,8 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// Every target is built in Swift 6 mode, with warnings as errors. A target imports only what is
-// listed here. The targets are in folders ("rooms"). A folder uses only those before it: Sources/README.md.
+// Every target is built in Swift 6 mode, with warnings as errors. A target imports only what is listed here. The
+// targets are in folders ("rooms"). A folder uses only those before it: Sources/README.md.
 let strict: [SwiftSetting] = [
     .swiftLanguageMode(.v6),
     .treatAllWarnings(as: .error),
@@ -10,9 +10,7 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("InternalImportsByDefault"),
     .enableUpcomingFeature("MemberImportVisibility"),
     // The verifier looks for faults of the compiler. Release builds keep it.
-    .unsafeFlags(
-        ["-index-ignore-system-modules", "-Xfrontend", "-disable-llvm-verify"],
-        .when(configuration: .debug)),
+    .unsafeFlags(["-index-ignore-system-modules", "-Xfrontend", "-disable-llvm-verify"], .when(configuration: .debug)),
 ]
 
 func inDebugBuilds(_ flags: [String]) -> [SwiftSetting] {
@@ -58,9 +56,7 @@ func module(
 
 /// A C library of the system, found by pkg-config.
 func system(_ name: String, pkgConfig: String, debian: String) -> Target {
-    .systemLibrary(
-        name: name, path: path(name, in: "Primitives"), pkgConfig: pkgConfig,
-        providers: [.apt([debian])])
+    .systemLibrary(name: name, path: path(name, in: "Primitives"), pkgConfig: pkgConfig, providers: [.apt([debian])])
 }
 
 /// Swift 6.2 is very slow to check the types of a long chain of `+`.
@@ -84,9 +80,7 @@ let cLibraries: [Target] = [
 // Time, randomness and byte formats.
 let primitives = join(
     [
-        .plugin(
-            name: "EmbedFiles", capability: .buildTool(), path: path("EmbedFiles", in: "Primitives")
-        )
+        .plugin(name: "EmbedFiles", capability: .buildTool(), path: path("EmbedFiles", in: "Primitives"))
     ],
     module("Base", in: "Primitives", [], settings: optimized),
     module("CBOR", in: "Primitives", ["Base", "CLibcbor"], settings: optimized),
@@ -94,25 +88,18 @@ let primitives = join(
 
 // What a node with NPUs is, and what the logs of its engines say.
 let ascend = join(
-    module(
-        "Ascend", in: "Ascend", ["Base", "COpenSSL"], embedsFiles: true, testExclude: ["Fixtures"]),
-    module(
-        "Diagnosis", in: "Ascend", ["Base", "YAML"],
-        embedsFiles: true,
-        settings: optimized))
+    module("Ascend", in: "Ascend", ["Base", "COpenSSL"], embedsFiles: true, testExclude: ["Fixtures"]),
+    module("Diagnosis", in: "Ascend", ["Base", "YAML"], embedsFiles: true, settings: optimized))
 
 // Profiles, planning, checks and supervision.
 let deployment = join(
-    module(
-        "Profiles", in: "Deployment", ["Base", "YAML"],
-        embedsFiles: true, settings: optimized),
+    module("Profiles", in: "Deployment", ["Base", "YAML"], embedsFiles: true, settings: optimized),
     module(
         "Planning", in: "Deployment",
         ["Base", "YAML", "Ascend", "Profiles", "Doctor", "Supervision"],
         testExclude: ["Published"],
         settings: optimized),
-    module(
-        "Doctor", in: "Deployment", ["Base", "YAML", "Ascend", "Profiles"]),
+    module("Doctor", in: "Deployment", ["Base", "YAML", "Ascend", "Profiles"]),
     module("Supervision", in: "Deployment", ["Base", "Diagnosis", "Profiles"], settings: optimized))
 
 // Membership, consensus and the replicated state.
@@ -152,8 +139,7 @@ let agent = join(
     module(
         "Storage", in: "Agent", ["Base", "CBOR", "EventLoop", "Consensus", "WireProtocol"],
         tests: ["StorageTestHelper"]),
-    module(
-        "Host", in: "Agent", ["Base", "EventLoop", "CSystem", "Ascend"], tests: ["PretendNode"]),
+    module("Host", in: "Agent", ["Base", "EventLoop", "CSystem", "Ascend"], tests: ["PretendNode"]),
     module(
         "Engines", in: "Agent",
         [
@@ -186,8 +172,7 @@ let simulation = module(
         "StateStore",
     ], settings: optimized, folder: "Tests/Support/Simulation")
 let rehearsalEngine = module(
-    "RehearsalEngine", in: "Laboratory", ["Base", "EventLoop", "HTTP", "CSystem", "Profiles"],
-    settings: optimized)
+    "RehearsalEngine", in: "Laboratory", ["Base", "EventLoop", "HTTP", "CSystem", "Profiles"], settings: optimized)
 
 // The command line.
 let commandLine = join(
@@ -222,9 +207,7 @@ let tests: [Target] = [
             "CBOR", "ClusterState", "Consensus", "Profiles", "Planning", "Transport",
             "WireProtocol",
         ], path: "Tests/System/EndToEndTests", swiftSettings: oneBatch),
-    .testTarget(
-        name: "TidyTests", dependencies: ["Base"], path: "Tests/Unit/TidyTests",
-        swiftSettings: strict),
+    .testTarget(name: "TidyTests", dependencies: ["Base"], path: "Tests/Unit/TidyTests", swiftSettings: strict),
     // The simulator, which no node needs.
     .executableTarget(
         name: "glm-simulate", dependencies: ["Base", "EventLoop", "Profiles", "Simulation"],
@@ -239,12 +222,9 @@ let tests: [Target] = [
         name: "EnginesTestHelper", dependencies: ["Engines", "CSystem"],
         path: "Tests/Support/EnginesTestHelper", swiftSettings: strict),
     // Everything that reads foreign bytes, for the fuzzers.
-    .target(
-        name: "Fuzz", dependencies: fuzzed, path: "Tests/System/Fuzz", exclude: ["run"],
-        swiftSettings: whole),
+    .target(name: "Fuzz", dependencies: fuzzed, path: "Tests/System/Fuzz", exclude: ["run"], swiftSettings: whole),
     .testTarget(
-        name: "FuzzTests", dependencies: ["Fuzz"] + fuzzed, path: "Tests/System/FuzzTests",
-        swiftSettings: oneBatch),
+        name: "FuzzTests", dependencies: ["Fuzz"] + fuzzed, path: "Tests/System/FuzzTests", swiftSettings: oneBatch),
     // A directory that looks like a node with NPUs.
     .target(
         name: "PretendNode", dependencies: ["Base", "EventLoop"], path: "Tests/Support/PretendNode",

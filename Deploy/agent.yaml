@@ -1,7 +1,7 @@
-# The configuration of glm-agent. `glm-agent apply FILE` makes the cluster what the file says, and gives each node a copy
-# at /etc/glm-agent/agent.yaml. A line that is commented out shows a default or an example. Relative paths start at this file.
-# The settings profile, profile_file, groups, overrides, model_path, engine, endpoint, api_key_file, fallback,
-# fallback_return, random_weights, launch_gate, preflight and timing are the deployment.
+# The configuration of glm-agent. `glm-agent apply FILE` makes the cluster what the file says, and gives each node a
+# copy at /etc/glm-agent/agent.yaml. A line that is commented out shows a default or an example. Relative paths start at
+# this file. The settings profile, profile_file, groups, overrides, model_path, engine, endpoint, api_key_file,
+# fallback, fallback_return, random_weights, launch_gate, preflight and timing are the deployment.
 # The copy on a node only seeds the first one, and limits later ones.
 
 # The name of the cluster. An agent rejects agents of other clusters.
@@ -33,9 +33,9 @@ nodes:
 # interface: eth0
 
 # A file with at least 32 bytes that only the nodes of the cluster know. Its mode must be 0600. `apply` creates it.
-# Without ssh, create it once with (umask 077; openssl rand -hex 32 > secret), and copy it to every node. A node needs it to join.
-# A node that joins later can have a token of `glm-agent members join-token` in this file instead. The agent writes
-# the key of its node beside this file, as NODE.key. Never copy that key.
+# Without ssh, create it once with (umask 077; openssl rand -hex 32 > secret), and copy it to every node. A node needs
+# it to join. A node that joins later can have a token of `glm-agent members join-token` in this file instead. The agent
+# writes the key of its node beside this file, as NODE.key. Never copy that key.
 secret_file: secret
 
 # The published profile to run (`glm-agent profiles` lists them), or the file of your own profile. The setting
@@ -56,8 +56,9 @@ profile: glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms
 # /etc/glm-agent. A mixed profile gets a router, which demands the key.
 # api_key_file: api-key
 
-# The profiles to run when a role has no group that fits on the usable nodes and starts. The first one that fits is used.
-# Each gets the address and the key of the profile above, and the overrides that fit it. An entry may be a whole profile.
+# The profiles to run when a role has no group that fits on the usable nodes and starts. The first one that fits is
+# used. Each gets the address and the key of the profile above, and the overrides that fit it. An entry may be a whole
+# profile.
 # fallback: [glm-5.1-w4a8-16p-in3k5-out1k5-50ms]
 
 # Who ends a fallback when the nodes work again. With auto, the cluster returns to the wanted deployment by itself.
@@ -67,8 +68,8 @@ profile: glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms
 # The directory of the weights, the same on every node.
 model_path: /data/glm-5.1-w4a8
 
-# Set this for a trial with random weights. Such a model knows no answer to the test requests, so its first answers count
-# as right. This setting needs version 2.1.0 on all nodes.
+# Set this for a trial with random weights. Such a model knows no answer to the test requests, so its first answers
+# count as right. This setting needs version 2.1.0 on all nodes.
 # random_weights: false
 
 # The program that serves: sglang, or rehearsal, the built-in engine that needs no NPU, or your own command.
@@ -179,12 +180,14 @@ model_path: /data/glm-5.1-w4a8
 #   stop_grace: 20s          # the time between SIGTERM and SIGKILL after a failure, and with --at-once
 #   obstacle_limit: 5m       # how long an error may delay a start before the group tries other nodes
 #   stable_view: 15s         # a group waits for a silent node for a quarter of its load, and at least so long
-#   return_hold: 60s         # how long a lost node must be back before missing groups start on it; longer if it is lost again;
-#                            # also how long a group must serve after a failure before a change goes on
+#   return_hold: 60s         # how long a lost node must be back before missing groups start on it; longer if it is lost
+#                            # again; also how long a group must serve after a failure before a change goes on
 #   unresponsive_after: 60s  # the shortest time for which an engine fails its tests before its group restarts
 #   canary_interval: 10s     # how often a test request checks the answers of each group; or off
 #   backoff_initial: 5s      # the pause before the first restart; each further failure doubles it
 #   backoff_limit: 10m       # the longest pause before a restart
-#   restart_budget: 5        # the fallback runs after so many failures in a row; a deployment that has never served is given up
-#   settle_after: 5m         # how long a group must serve before its earlier failures no longer count, and before a change is good
+#   restart_budget: 5        # the fallback runs after so many failures in a row; a deployment that has never served is
+#                            # given up
+#   settle_after: 5m         # how long a group must serve before its earlier failures no longer count, and before a
+#                            # change is good
 #   plan_grace: 30s          # how long a new leader waits for missing nodes before the first plan

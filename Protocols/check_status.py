@@ -31,7 +31,8 @@ def at(document, path):
 
 
 def changes(document, seen):
-    """Documents that must not fit, each with a name. Only the thorough check repeats an object with the place and the members of one in `seen`."""
+    """Documents that must not fit, each with a name. Only the thorough check repeats an object with the place and the
+    members of one in `seen`."""
     for path, value in objects(document):
         shape = tuple(key for key in path if isinstance(key, str)), tuple(value)
         if shape in seen and "GLM_TEST_NIGHTLY" not in os.environ:

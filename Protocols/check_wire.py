@@ -1,8 +1,9 @@
 """Checks the published vectors of the wire with a decoder and a CDDL validator that are not ours.
 
 Every vector of Protocols/vectors/wire is read by cbor2, must be its canonical encoding, must read in
-diagnostic notation as it says, and must fit its rule of wire.cddl. Each row must fit the rule of its key. Then the check proves that it can
-fail: vectors are changed in ways that no reader may accept, and every change must be noticed."""
+diagnostic notation as it says, and must fit its rule of wire.cddl. Each row must fit the rule of its key. Then the
+check proves that it can fail: vectors are changed in ways that no reader may accept, and every change must be
+noticed."""
 
 import json
 import os
@@ -52,9 +53,11 @@ def wraps_item(item):
 
 
 def is_in_document(value, path):
-    """True for an item below the value of a record, [3, name, value, …]. A document may have a number or a text there."""
+    """True for an item below the value of a record, [3, name, value, …]. A document may have a number or a text
+    there."""
     for index in path:
-        if value[0] == 3 and index > 0 and index % 2 == 0 and len(value) % 2 and all(isinstance(name, str) for name in value[1::2]):
+        if value[0] == 3 and index > 0 and index % 2 == 0 and len(value) % 2 and all(
+                isinstance(name, str) for name in value[1::2]):
             return True
         value = value[index]
     return False

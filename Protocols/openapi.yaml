@@ -4,7 +4,8 @@ info:
   version: "1"
   description: >-
     The HTTP interface of an agent. Every agent answers, leader or not, with or without a quorum. `x-role` is the role
-    that an operation needs; Deploy/Guide/access.md explains the roles. control.md explains events, restarts, metrics and checks.
+    that an operation needs; Deploy/Guide/access.md explains the roles. control.md explains events, restarts, metrics
+    and checks.
 servers:
   - {url: "http://127.0.0.1:7601", description: The HTTP port. The setting http_listen has its address.}
   - {url: "http://agent", description: "The control socket: curl --unix-socket /run/glm-agent/agent.sock"}
@@ -41,8 +42,8 @@ paths:
       x-role: monitor
       summary: Whether clients should send requests
       description: >-
-        The answer is 200 if `serving` of the status is true. It is also 200 if `serving` is unknown and the agent knows a
-        plan, because engines continue to serve without a leader. Otherwise it is 503 with the reason.
+        The answer is 200 if `serving` of the status is true. It is also 200 if `serving` is unknown and the agent knows
+        a plan, because engines continue to serve without a leader. Otherwise it is 503 with the reason.
       responses:
         "200": {description: Send requests., content: {text/plain: {}}}
         default: {$ref: "#/components/responses/Refused"}
@@ -133,7 +134,8 @@ paths:
     get:
       x-role: change
       summary: The replicated deployment
-      description: The environment of a profile may contain secrets. The answer is 404 if there is no such deployment yet.
+      description: >-
+        The environment of a profile may contain secrets. The answer is 404 if there is no such deployment yet.
       parameters:
         - name: revision
           in: query
@@ -163,7 +165,8 @@ paths:
           description: The state as in a snapshot (wire.cddl), in hexadecimal digits, without keys and join tokens.
           content:
             application/json:
-              schema: {type: object, required: [cbor, revoked], properties: {cbor: {type: string}, revoked: {type: array, items: {type: string}}}}
+              schema: {type: object, required: [cbor, revoked],
+                       properties: {cbor: {type: string}, revoked: {type: array, items: {type: string}}}}
         default: {$ref: "#/components/responses/Refused"}
   /v1/revisions:
     get:
@@ -213,8 +216,9 @@ paths:
           required: true
           schema: {type: string}
           description: >-
-            A group (`decode-0`, `router`), a rank of the newest generation (`prefill-0/1`), or a shard (`prefill-0.g3.r1`).
-            For a rank that was never started, the answer is 404. `agent/NODE` gives the last 24 KiB that this agent has logged since its start.
+            A group (`decode-0`, `router`), a rank of the newest generation (`prefill-0/1`), or a shard
+            (`prefill-0.g3.r1`). For a rank that was never started, the answer is 404. `agent/NODE` gives the last 24
+            KiB that this agent has logged since its start.
         - name: lines
           in: query
           schema: {type: integer, minimum: 0, maximum: 100000, default: 50}
@@ -222,13 +226,14 @@ paths:
         - name: since
           in: query
           schema: {$ref: "status.schema.json#/$defs/time"}
-          description: Omit last lines that are older. Engines write local time, and the agent assumes its own time zone.
+          description: >-
+            Omit last lines that are older. Engines write local time, and the agent assumes its own time zone.
         - name: follow
           in: query
           schema: {$ref: "#/components/schemas/Switch"}
           description: >-
-            Continue with new lines over every stop and start of the group. Wait for a missing log and for an unreachable
-            node. The stream ends when the deployment no longer has the group.
+            Continue with new lines over every stop and start of the group. Wait for a missing log and for an
+            unreachable node. The stream ends when the deployment no longer has the group.
       responses:
         "200":
           description: The lines.
@@ -247,8 +252,8 @@ paths:
           in: query
           schema: {$ref: "#/components/schemas/Switch"}
           description: >-
-            The SGLang of each node also parses its planned commands, in the environment of the engines and within 120 s.
-            This is part of check 7. Nothing is started.
+            The SGLang of each node also parses its planned commands, in the environment of the engines and within 120
+            s. This is part of check 7. Nothing is started.
       responses:
         "200":
           description: Lines of progress, and then one line with the result.
@@ -311,7 +316,8 @@ paths:
     post:
       x-role: change
       summary: Cordon nodes, and replace the groups that have a rank there
-      description: If no other node can take a rank, the answer is 503 and nothing changes. With `force`, its group stops.
+      description: >-
+        If no other node can take a rank, the answer is 503 and nothing changes. With `force`, its group stops.
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}
@@ -362,7 +368,9 @@ paths:
     post:
       x-role: change
       summary: Apply the deployment in force with other numbers of groups
-      description: The cluster makes the new deployment when it commits the order, so no concurrent change is lost. While a fallback runs, the answer is 409.
+      description: >-
+        The cluster makes the new deployment when it commits the order, so no concurrent change is lost. While a
+        fallback runs, the answer is 409.
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/Order", required: [groups]}}}
@@ -374,8 +382,9 @@ paths:
       x-role: change
       summary: Show what a deployment would change, and change nothing
       description: >-
-        The running generation is compared with the next one, so a dist-init port that changes with the generation differs
-        too. The change of a group is `none` if its launch is equal byte by byte at the same generation. A deployment that
+        The running generation is compared with the next one, so a dist-init port that changes with the generation
+        differs too. The change of a group is `none` if its launch is equal byte by byte at the same generation. A
+        deployment that
         the file of this node does not allow is refused.
       requestBody:
         required: true
@@ -404,7 +413,8 @@ paths:
       description: "`apply` and `upgrade` use it for the files of the nodes."
       requestBody:
         required: true
-        content: {application/json: {schema: {type: object, required: [text], properties: {text: {type: string, maxLength: 500}}}}}
+        content: {application/json: {schema: {type: object, required: [text],
+                                              properties: {text: {type: string, maxLength: 500}}}}}
       responses:
         "200": {$ref: "#/components/responses/Accepted"}
         default: {$ref: "#/components/responses/Refused"}
@@ -433,7 +443,8 @@ paths:
 components:
   securitySchemes:
     token: {type: http, scheme: bearer, description: "A token of `glm-agent token`. The control socket ignores it."}
-    browser: {type: http, scheme: basic, description: "The token as the password, with any user name. It gives at most the role read."}
+    browser: {type: http, scheme: basic,
+              description: "The token as the password, with any user name. It gives at most the role read."}
 
   parameters:
     confirmed:
@@ -441,14 +452,18 @@ components:
       in: query
       schema: {type: boolean}
       description: >-
-        Answer only after a majority has confirmed the leader, and this node has applied everything that was committed before
-        the request. If that is not possible, the answer is 503. Every GET request accepts this parameter. It needs
+        Answer only after a majority has confirmed the leader, and this node has applied everything that was committed
+        before the request. If that is not possible, the answer is 503. Every GET request accepts this parameter. It
+        needs
         the role view.
 
   responses:
     Accepted:
-      description: The order is committed. A repeated cordon, uncordon, deployment or order about a node is accepted too. A dry run has only the preview.
-      content: {application/json: {schema: {oneOf: [{$ref: "#/components/schemas/Acceptance"}, {$ref: "#/components/schemas/DryRun"}]}}}
+      description: >-
+        The order is committed. A repeated cordon, uncordon, deployment or order about a node is accepted too. A dry run
+        has only the preview.
+      content: {application/json: {schema: {oneOf: [{$ref: "#/components/schemas/Acceptance"},
+                                                    {$ref: "#/components/schemas/DryRun"}]}}}
     Refused:
       description: |
         - 400: A parameter or the body cannot be read.
@@ -471,7 +486,8 @@ components:
         error: {type: string}
         what_to_do: {type: [string, "null"], description: "Null if there is no remedy, or if `error` contains it."}
         unknown_name: {type: boolean, description: "The cluster has no node, group or shard of the requested name."}
-        preview: {$ref: "#/components/schemas/Preview", description: "Only if the order is refused because it would interrupt the service."}
+        preview: {$ref: "#/components/schemas/Preview",
+                  description: "Only if the order is refused because it would interrupt the service."}
     Members:
       type: object
       required: [members, leader, join_tokens]
@@ -506,7 +522,8 @@ components:
         name: {type: string}
         role: {enum: [mixed, prefill, decode, store, router]}
         url: {type: string}
-        dist_init: {type: [string, "null"], description: "The address for the newest generation. `ports.turns` changes it."}
+        dist_init: {type: [string, "null"],
+                    description: "The address for the newest generation. `ports.turns` changes it."}
         bootstrap: {type: [string, "null"]}
         store: {type: [string, "null"]}
         ranks: {type: array, items: {$ref: "#/components/schemas/PlannedRank"}}
@@ -534,7 +551,8 @@ components:
         sentences: {type: array, items: {type: string}, description: "The most important sentence comes first."}
     Why:
       type: object
-      required: [group, state, generation, why, waits_for, next_step, serving, next_launch, restarts, last_failure, last_restart, ranks, starts]
+      required: [group, state, generation, why, waits_for, next_step, serving, next_launch, restarts, last_failure,
+                 last_restart, ranks, starts]
       properties:
         group: {type: string}
         state: {$ref: "status.schema.json#/$defs/group_state"}
@@ -548,7 +566,8 @@ components:
         next_launch: {oneOf: [{type: "null"}, {$ref: "status.schema.json#/$defs/time"}]}
         restarts: {type: integer}
         last_failure: {$ref: "status.schema.json#/$defs/last_failure"}
-        last_restart: {$ref: "status.schema.json#/$defs/last_restart", description: "It may be newer than the last failure."}
+        last_restart: {$ref: "status.schema.json#/$defs/last_restart",
+                       description: "It may be newer than the last failure."}
         ranks:
           type: array
           items: {$ref: "#/components/schemas/RankProblem"}
@@ -560,7 +579,9 @@ components:
       properties:
         nodes:
           type: array
-          description: The last two generations and the last earlier one that served, on each node that reports. The newest comes first.
+          description: >-
+            The last two generations and the last earlier one that served, on each node that reports. The newest comes
+            first.
           items:
             type: object
             required: [generation, rank, node, outcome, seconds, total_seconds]
@@ -569,11 +590,14 @@ components:
               rank: {type: integer}
               node: {type: string}
               outcome: {enum: [served, failed, stopped, null]}
-              seconds: {type: object, additionalProperties: {type: number}, description: "By phase: imports, meeting, weights, memory, graphs, warmup."}
+              seconds: {type: object, additionalProperties: {type: number},
+                        description: "By phase: imports, meeting, weights, memory, graphs, warmup."}
               total_seconds: {type: number}
         slow:
           type: array
-          description: The nodes of the newest generation whose imports or weights took 50 % and 10 s longer than the median of the others.
+          description: >-
+            The nodes of the newest generation whose imports or weights took 50 % and 10 s longer than the median of the
+            others.
           items:
             type: object
             required: [node, generation, phase, seconds, usual_seconds]
@@ -597,10 +621,12 @@ components:
       properties:
         profile: {type: string}
         profile_yaml: {type: string, description: "The complete profile, with the overrides of the configuration."}
-        endpoint: {type: [string, "null"], description: "The setting `endpoint`. The routers of all profiles must listen for it."}
+        endpoint: {type: [string, "null"],
+                   description: "The setting `endpoint`. The routers of all profiles must listen for it."}
         fallbacks: {type: array, items: {type: string}, description: The complete profiles of the setting `fallback`.}
         model_path: {type: string}
-        engine: {oneOf: [{enum: [sglang, rehearsal]}, {$ref: "#/components/schemas/OwnEngine"}, {$ref: "#/components/schemas/ImageEngine"}]}
+        engine: {oneOf: [{enum: [sglang, rehearsal]}, {$ref: "#/components/schemas/OwnEngine"},
+                         {$ref: "#/components/schemas/ImageEngine"}]}
         policy:
           type: object
           description: The settings of `agent.yaml` with these names. A missing setting has its default value.
@@ -627,7 +653,8 @@ components:
               profile: {type: string}
               changes:
                 type: [array, "null"]
-                description: What differs from the revision before. Null if the cluster lacks that one. Secrets are hidden.
+                description: >-
+                  What differs from the revision before. Null if the cluster lacks that one. Secrets are hidden.
                 items:
                   type: object
                   required: [setting, old, new]
@@ -742,16 +769,19 @@ components:
       description: Each order uses only some of the members.
       type: object
       properties:
-        group: {type: [string, "null"], description: "Without a group, a stop or a start concerns the whole deployment."}
+        group: {type: [string, "null"],
+                description: "Without a group, a stop or a start concerns the whole deployment."}
         node: {type: string, description: "For a cordon, a drain or an uncordon."}
         nodes: {type: array, items: {type: string}, description: "Several nodes in place of `node`."}
         force: {type: boolean, description: "For a drain: stop the groups that no other node can take."}
         deployment: {$ref: "#/components/schemas/Deployment"}
-        groups: {type: object, additionalProperties: {type: integer, minimum: 1, maximum: 256}, description: "For scale: the number of groups of prefill, decode or mixed, or of routers."}
+        groups: {type: object, additionalProperties: {type: integer, minimum: 1, maximum: 256},
+                 description: "For scale: the number of groups of prefill, decode or mixed, or of routers."}
         seconds: {type: [integer, "null"], minimum: 1, maximum: 31536000, description: "For a pause: its time limit."}
         dry_run: {type: boolean, description: "Answer with the preview, and change nothing."}
         interrupt: {type: boolean, description: "Accept a time in which no request is answered."}
-        at_once: {type: boolean, description: "End the groups now, without a successor and without finishing their requests."}
+        at_once: {type: boolean,
+                  description: "End the groups now, without a successor and without finishing their requests."}
         no_borrow: {type: boolean, description: "Never pause a group of another role to get nodes for a successor."}
     MembersOrder:
       type: object
@@ -762,7 +792,8 @@ components:
         address: {type: string, description: "An IPv4 or IPv6 address. `add` needs it, and `invite` for a new node."}
         super_pod: {type: string, description: "Only for `add` and `invite`."}
         force: {type: boolean, description: "Only for `remove`."}
-        lifetime_seconds: {type: integer, description: "Only for `invite`: how long the join token is valid. The default is 3600."}
+        lifetime_seconds: {type: integer,
+                           description: "Only for `invite`: how long the join token is valid. The default is 3600."}
     DryRun:
       type: object
       required: [preview]
@@ -774,14 +805,18 @@ components:
       required: [steps, lowest, final, loads_without_answer, interrupts, serves_at_end, load_seconds, stuck]
       properties:
         steps: {type: array, items: {$ref: "#/components/schemas/Step"}}
-        lowest: {type: array, items: {$ref: "#/components/schemas/Capacity"}, description: "The smallest number of serving groups of each role."}
+        lowest: {type: array, items: {$ref: "#/components/schemas/Capacity"},
+                 description: "The smallest number of serving groups of each role."}
         final: {type: array, items: {$ref: "#/components/schemas/Capacity"}}
-        loads_without_answer: {type: integer, description: "The loads, one after the other, during which no request is answered."}
+        loads_without_answer: {type: integer,
+                               description: "The loads, one after the other, during which no request is answered."}
         interrupts: {type: boolean, description: "Whether there is any time without an answer."}
         serves_now: {type: boolean}
         serves_at_end: {type: boolean}
-        moves_address: {type: boolean, description: "Whether the floating address leaves its node. That cuts the requests in flight."}
-        closed_endpoint: {type: [string, "null"], description: "The endpoint that clients use now, if the order sets another one."}
+        moves_address: {type: boolean,
+                        description: "Whether the floating address leaves its node. That cuts the requests in flight."}
+        closed_endpoint: {type: [string, "null"],
+                          description: "The endpoint that clients use now, if the order sets another one."}
         load_seconds: {type: [number, "null"], description: "The longest last load of the groups that load."}
         stuck: {type: array, items: {type: string}, description: "The groups that stay as they are, for lack of nodes."}
     Step:
@@ -790,7 +825,9 @@ components:
       properties:
         kind:
           enum: [load, admit, drain, end]
-          description: The group starts; it has passed its test, and gets requests; it finishes its requests, and ends; it ends without that.
+          description: >-
+            The group starts; it has passed its test, and gets requests; it finishes its requests, and ends; it ends
+            without that.
         group: {type: string}
         nodes: {type: array, items: {type: string}}
         after_loads: {type: integer, description: "The loads that must finish one after the other before this step."}
@@ -808,7 +845,8 @@ components:
         node: {type: [string, "null"]}
         generation:
           type: [integer, "null"]
-          description: The generation of the group when the order arrived. After a restart, wait until a higher one is ready.
+          description: >-
+            The generation of the group when the order arrived. After a restart, wait until a higher one is ready.
         text:
           type: string
           description: Tells people what follows. It also names absent agents whose version could not read the order.

@@ -25,7 +25,8 @@ spec:
           image: IMAGE
           imagePullPolicy: IfNotPresent
           # Kubernetes has no field for these limits. A core dump would contain the secrets.
-          command: [/bin/bash, -c, "ulimit -n 1048576; ulimit -l unlimited; ulimit -c 0; exec /usr/local/bin/glm-agent run"]
+          command: [/bin/bash, -c,
+                    "ulimit -n 1048576; ulimit -l unlimited; ulimit -c 0; exec /usr/local/bin/glm-agent run"]
           securityContext: {privileged: true}
           # There is no liveness probe, because its failure would end the container with its serving engines.
           # Both probes need an http_listen that includes 127.0.0.1:7601, as the default and 0.0.0.0:7601 do.

@@ -41,7 +41,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Group {{ $labels.group }} of cluster {{ $labels.cluster }} will not start by itself.
-          description: Run `glm-agent why {{ $labels.group }}`. Remove the cause, then run `glm-agent restart {{ $labels.group }}`.
+          description: >-
+            Run `glm-agent why {{ $labels.group }}`. Remove the cause, then run `glm-agent restart {{ $labels.group }}`.
 
       - alert: GlmNoMetrics
         expr: max by (cluster) (up{job="glm-agent"}) == 0 or absent(up{job="glm-agent"})
@@ -49,7 +50,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Prometheus reaches no agent, so no other alert can fire.
-          description: Check that the agents run, that `http_listen` is 0.0.0.0:7601, and that the firewall allows this port.
+          description: >-
+            Check that the agents run, that `http_listen` is 0.0.0.0:7601, and that the firewall allows this port.
 
       - alert: GlmPaused
         expr: max by (cluster) (glm_agent_paused and on (instance) glm_agent_quorum == 1) == 1
@@ -65,7 +67,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Cluster {{ $labels.cluster }} has no contact with {{ $labels.member }}.
-          description: Check the node, its network and its agent. For planned work, run `glm-agent drain {{ $labels.member }}`.
+          description: >-
+            Check the node, its network and its agent. For planned work, run `glm-agent drain {{ $labels.member }}`.
 
       - alert: GlmGroupKeepsFailing
         expr: max by (cluster, group) (glm_agent_group_failures and on (instance) glm_agent_quorum == 1) >= 2
@@ -76,7 +79,8 @@ groups:
           description: Run `glm-agent why {{ $labels.group }}`. If it names a faulty node, drain that node.
 
       - alert: GlmSpareUseless
-        expr: max by (cluster, member) (glm_agent_member_impaired{cordoned="false"} and on (instance) glm_agent_quorum == 1)
+        expr: >-
+          max by (cluster, member) (glm_agent_member_impaired{cordoned="false"} and on (instance) glm_agent_quorum == 1)
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -92,7 +96,9 @@ groups:
           description: Run `glm-agent doctor`. It names the die and the remedy.
 
       - alert: GlmSlow
-        expr: max by (cluster) (glm_agent_bottleneck{kind!~"none|idle|unknown"} and on (instance) glm_agent_quorum == 1) == 1
+        expr: >-
+          max by (cluster)
+          (glm_agent_bottleneck{kind!~"none|idle|unknown"} and on (instance) glm_agent_quorum == 1) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -105,4 +111,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The webhook {{ $labels.webhook }} of cluster {{ $labels.cluster }} accepts no messages.
-          description: Run `glm-agent status` for the reason. Correct it, then run `glm-agent notify` on the node that it names.
+          description: >-
+            Run `glm-agent status` for the reason. Correct it, then run `glm-agent notify` on the node that it names.

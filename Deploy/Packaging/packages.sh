@@ -53,11 +53,12 @@ need_packages() {
 debian_mirror() { apt-get indextargets --format '$(REPO_URI)' "Label: $1" | sed -n 1p; }
 
 # swift_build OPTION… is the build of Deploy/try and Tests/run, so each uses the work of the other.
-# It is faster without debug information and index, and with the linker of the toolchain. The compiler is faster if malloc
-# uses huge pages and keeps more free blocks. Where colours change with the terminal, everything is built again.
+# It is faster without debug information and index, and with the linker of the toolchain. The compiler is faster if
+# malloc uses huge pages and keeps more free blocks. Where colours change with the terminal, everything is built again.
 swift_build() {
     GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4000:glibc.malloc.top_pad=67108864 \
-        swift build --disable-index-store -debug-info-format none --no-color-diagnostics -Xswiftc -use-ld=lld "$@" 2>&1 |
+        swift build --disable-index-store -debug-info-format none --no-color-diagnostics \
+            -Xswiftc -use-ld=lld "$@" 2>&1 |
         show_progress
 }
 

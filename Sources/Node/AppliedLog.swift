@@ -60,8 +60,8 @@ struct AppliedLog: Sendable {
     var digest: StateDigest { StateDigest(replica.store.digest, at: index, of: term) }
 
     /// Applies the next entry.
-    /// - Returns: the new events of the cluster. Nil if the entry has changed nothing, because it is no transaction or is
-    ///   based on another version.
+    /// - Returns: the new events of the cluster. Nil if the entry has changed nothing, because it is no transaction or
+    ///   is based on another version.
     mutating func apply(_ entry: LogEntry) -> [ClusterEvent]? {
         advance(to: entry.index, of: entry.term)
         guard let transaction = entry.transaction, replica.apply(transaction) else { return nil }

@@ -76,7 +76,6 @@ public struct NodeConfiguration: Sendable {
     var bootstrap: Participants? {
         if joins { return nil }
         return Participants(
-            voters: nodes.prefix(Self.voterLimit).map(\.node),
-            learners: nodes.dropFirst(Self.voterLimit).map(\.node))
+            voters: nodes.prefix(Self.voterLimit).map(\.node), learners: nodes.dropFirst(Self.voterLimit).map(\.node))
     }
 }

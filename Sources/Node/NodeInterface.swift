@@ -125,7 +125,8 @@ public enum NodeAction: Sendable {
     /// Try to connect to these ports. `dialled` returns the result.
     case dial([Endpoint])
     case callRouter(ShardID, Endpoint, RouterCall)
-    /// Read all new log lines of this shard now, including CANN's own logs, and save its stacks. `logFound` returns the findings.
+    /// Read all new log lines of this shard now, including CANN's own logs, and save its stacks. `logFound` returns the
+    /// findings.
     case readLogsNow(ShardID)
     case readLog(Recipient, shard: String, lastLines: Int, from: UInt64?)
     /// Examine this host for ``NodeMachine/hostPlan(for:)``. `found` returns the result.

@@ -42,8 +42,7 @@ extension NodeMachine {
 
     /// The floating address, if this router of this node holds it.
     public func floatingAddress(heldBy router: ShardID) -> Endpoint? {
-        worker.shards[router]?.report.address?.isHeld ?? false
-            ? worker.deployment?.endpoint?.address : nil
+        worker.shards[router]?.report.address?.isHeld ?? false ? worker.deployment?.endpoint?.address : nil
     }
 
     /// Whether other nodes reported that this node was removed from the cluster.
@@ -60,11 +59,10 @@ extension NodeMachine {
         directory.clocks.ahead(of: node, at: now).map { .microseconds($0.middle) }
     }
 
-    /// What the agreed deployment wants from this host. A question may narrow it to one group. `dialect` tells how
-    /// the command of an engine is translated for a preflight.
+    /// What the agreed deployment wants from this host. A question may narrow it to one group. `dialect` tells how the
+    /// command of an engine is translated for a preflight.
     public func hostPlan(
-        for question: NodeQuestion? = nil,
-        dialect: (LaunchSpec, EngineKind) -> Dialect? = { _, _ in nil }
+        for question: NodeQuestion? = nil, dialect: (LaunchSpec, EngineKind) -> Dialect? = { _, _ in nil }
     ) -> HostPlan {
         switch question {
         case .facts(let group), .software(let group): worker.hostPlan(of: group)
@@ -88,8 +86,7 @@ extension NodeMachine {
 
     /// The status of the cluster as this node knows it now.
     public func status(
-        at now: Instant, wall: WallTime, agent: AgentFacts = AgentFacts(),
-        withEngineText: Bool = true
+        at now: Instant, wall: WallTime, agent: AgentFacts = AgentFacts(), withEngineText: Bool = true
     ) -> ClusterStatus {
         let report = report(at: now, wall: wall, agent: agent)
         return (withEngineText ? report : report.withoutEngineText).status
@@ -111,8 +108,7 @@ extension NodeMachine {
         var sources: [ShardID: [Endpoint]] = [:]
         for instance in state.running {
             let group = instance.assignment
-            guard let rank = group.rank(of: configuration.local)
-            else { continue }
+            guard let rank = group.rank(of: configuration.local) else { continue }
             if group.role.isEngine, instance.hasServed {
                 let address = group.ranks[rank.value].address
                 sources[instance.shard(rank)] = [Endpoint(host: address, port: group.http.port)]
@@ -121,8 +117,7 @@ extension NodeMachine {
             {
                 // sglang_router has a port for its metrics, and sgl-router has them on its main port.
                 let own = Endpoint(
-                    host: group.http.host,
-                    port: group.metricsPort ?? UInt16(clamping: router.metricsPort))
+                    host: group.http.host, port: group.metricsPort ?? UInt16(clamping: router.metricsPort))
                 sources[instance.shard(rank)] = [own, group.http]
             }
         }

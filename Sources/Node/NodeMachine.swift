@@ -125,8 +125,7 @@ public struct NodeMachine: Sendable {
 
     /// Whether no part would do anything in a step with the view that it has.
     private var arePartsIdle: Bool {
-        directory.isIdle && worker.isIdle(at: now, leaderView)
-            && controller?.isIdle(at: now) != false
+        directory.isIdle && worker.isIdle(at: now, leaderView) && controller?.isIdle(at: now) != false
     }
 
     /// While this node was suspended, it received no messages. This time does not count against other nodes.
@@ -148,8 +147,7 @@ public struct NodeMachine: Sendable {
     /// because that log may be the longest one, and without it nobody could be elected. This does no harm, because a
     /// failed request for votes does not depose a leader.
     private var isSilent: Bool {
-        isRemoved && consensus.role != .leader
-            && !consensus.quorum.contains(configuration.local)
+        isRemoved && consensus.role != .leader && !consensus.quorum.contains(configuration.local)
     }
 
     /// The data that all parts read.
@@ -233,9 +231,7 @@ public struct NodeMachine: Sendable {
         } catch {
             // Log this once for each peer. Otherwise a peer of another version would fill the log.
             if badFrames[sender, default: 0] == 0 {
-                log(
-                    .warning,
-                    "dropped a frame from \(sender) (further drops are not logged): \(error)")
+                log(.warning, "dropped a frame from \(sender) (further drops are not logged): \(error)")
             }
             badFrames[sender, default: 0] += 1
             return .routine
@@ -383,8 +379,7 @@ public struct NodeMachine: Sendable {
                 let proposal = requests.newProposal(for: .controller(.state), answering: order)
                 driveConsensus(.propose(agreed.replica.transaction(to: next).encoded, proposal))
             case .change(let change):
-                driveConsensus(
-                    .change(change, requests.newProposal(for: .controller(.participants))))
+                driveConsensus(.change(change, requests.newProposal(for: .controller(.participants))))
             case .handOver(let node):
                 let proposal = requests.newProposal(for: .controller(.succession))
                 driveConsensus(.transferLeadership(to: node, proposal))
@@ -444,8 +439,7 @@ public struct NodeMachine: Sendable {
             requests.postponed.append((index, action))
         case .log(let shard, let lines, let from):
             // The answer must fit into one frame.
-            let read = NodeAction.readLog(
-                asker, shard: shard, lastLines: min(lines, 10_000), from: from)
+            let read = NodeAction.readLog(asker, shard: shard, lastLines: min(lines, 10_000), from: from)
             actions.append(requests.work(read, for: asker))
         }
     }
@@ -459,8 +453,7 @@ public struct NodeMachine: Sendable {
             guard node != configuration.local else {
                 return answer(asker, .accepted(.unchanged(.leader(node))))
             }
-            return driveConsensus(
-                .transferLeadership(to: node, requests.newProposal(for: .asker(asker))))
+            return driveConsensus(.transferLeadership(to: node, requests.newProposal(for: .asker(asker))))
         }
         if consensus.participants.cluster == nil { driveConsensus(.form) }
         guard consensus.participants.cluster != nil else {
@@ -513,9 +506,7 @@ public struct NodeMachine: Sendable {
             .event($0, isNew: agreed.isNew(at: entry.index), isOwn: agreed.isOwn(entry))
         }
         perform(requests.committed(entry, hasEffect: events != nil))
-        if agreed.index.value - consensus.snapshotIndex.value >= configuration.logLimit
-            || !repair.isSaved
-        {
+        if agreed.index.value - consensus.snapshotIndex.value >= configuration.logLimit || !repair.isSaved {
             compact()
         }
     }
@@ -540,9 +531,7 @@ public struct NodeMachine: Sendable {
 
     private mutating func rejected(_ reason: RaftRejection, from sender: NodeID) {
         // A node that started without a cluster and then finds one has nothing to lose.
-        if case .contradictsCommitted = reason, consensus.participants.cluster == nil,
-            sender == consensus.leader
-        {
+        if case .contradictsCommitted = reason, consensus.participants.cluster == nil, sender == consensus.leader {
             reset(joining: sender)
         }
         dropped(from: sender, because: .raft(reason))
@@ -551,10 +540,7 @@ public struct NodeMachine: Sendable {
     /// Logged once for each peer, like frames that cannot be decoded.
     private mutating func dropped(from sender: NodeID, because violation: SenderRules.Violation) {
         if rejectedMessages[sender, default: 0] == 0 {
-            log(
-                .error,
-                "dropped a message from \(sender) (further drops are not logged): \(violation.text)"
-            )
+            log(.error, "dropped a message from \(sender) (further drops are not logged): \(violation.text)")
         }
         rejectedMessages[sender, default: 0] += 1
     }
@@ -564,8 +550,7 @@ public struct NodeMachine: Sendable {
             guard controller == nil else { return }
             agreed.leads(in: term)
             log(.info, "this node leads in term \(term)")
-            controller = Controller(
-                view, term: term, handedOverAt: handedOverAt, seed: generator.next())
+            controller = Controller(view, term: term, handedOverAt: handedOverAt, seed: generator.next())
             if consensus.participants.cluster == nil {
                 controller?.roster.unasked = directory.unasked
             }
@@ -575,9 +560,7 @@ public struct NodeMachine: Sendable {
         if let controller {
             requests.reader.inherit(controller.cluster.reports.all)
             for asker in controller.orders.askers { answer(asker, deposed) }
-            let why =
-                controller.cluster.term == term
-                ? "too few voters answer it" : "term \(term) has begun elsewhere"
+            let why = controller.cluster.term == term ? "too few voters answer it" : "term \(term) has begun elsewhere"
             log(.info, "this node no longer leads: \(why)")
         }
         controller = nil

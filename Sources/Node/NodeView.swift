@@ -53,13 +53,10 @@ final class NodeView: Sendable {
         agreedParticipants = consensus.agreedParticipants
         hasRecordedParticipants = consensus.hasRecordedParticipants
         logSummary = consensus.logSummary
-        contactedVoters =
-            consensus.role == .leader
-            ? consensus.contactedVoters(at: now) : consensus.participants.voters
+        contactedVoters = consensus.role == .leader ? consensus.contactedVoters(at: now) : consensus.participants.voters
         leader = consensus.leader.map {
             LeaderContact(
-                node: $0, term: consensus.term, streams: streams[$0] ?? 0,
-                rosterSerial: agreed.state.roster.serial)
+                node: $0, term: consensus.term, streams: streams[$0] ?? 0, rosterSerial: agreed.state.roster.serial)
         }
         self.nodes = nodes
         self.clocks = clocks
@@ -144,8 +141,7 @@ extension NodeView {
     /// removed.
     private func isAwaited(_ node: NodeID) -> Bool {
         let state = agreed.state
-        return state.instances.contains { $0.has(node) }
-            || state.roster.isAgreed && !contacts.isMember(node)
+        return state.instances.contains { $0.has(node) } || state.roster.isAgreed && !contacts.isMember(node)
     }
 
     /// How far the clock of a node is ahead of this one's, in microseconds. If the clocks were not compared, a

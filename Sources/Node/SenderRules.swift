@@ -48,8 +48,7 @@ struct SenderRules: Sendable {
     }
 
     func decision(
-        on message: WireMessage, from sender: NodeID, _ consensus: Raft, _ directory: Directory,
-        at now: Instant
+        on message: WireMessage, from sender: NodeID, _ consensus: Raft, _ directory: Directory, at now: Instant
     ) -> Decision {
         let isRemoved = !directory.nodes.contacts.contains(sender)
         // A node that has just parted this node from its leader must gain nothing from that.
@@ -76,8 +75,7 @@ struct SenderRules: Sendable {
             return isHarmless || isElected(sender, in: raft.term, consensus, directory.logSurvey)
                 || believesAnybody ? .accept : .hold
         case .roster(let update) where update.serial > directory.state.roster.serial:
-            return sender == consensus.leader || hadLeaderAt == nil
-                || believesAnybody ? .accept : .hold
+            return sender == consensus.leader || hadLeaderAt == nil || believesAnybody ? .accept : .hold
         case .report(let report): return speaks(sender, of: report.node)
         case .findings(let findings): return speaks(sender, of: findings.node)
         case .inventory(let inventory): return speaks(sender, of: inventory.node)
@@ -93,9 +91,7 @@ struct SenderRules: Sendable {
 
     /// Whether there is independent evidence that the node leads: this node voted for it, or another voter follows it.
     /// The only voter needs no evidence.
-    private func isElected(
-        _ node: NodeID, in term: Term, _ consensus: Raft, _ logSurvey: LogSurvey
-    ) -> Bool {
+    private func isElected(_ node: NodeID, in term: Term, _ consensus: Raft, _ logSurvey: LogSurvey) -> Bool {
         let voters = consensus.quorum.voters
         return consensus.term == term && consensus.vote == node || voters == [node]
             || voters.contains { $0 != node && logSurvey.reported[$0]?.leader == node }
@@ -104,8 +100,7 @@ struct SenderRules: Sendable {
     /// Whether the leader has handed over to that node. A leader that has done so reports that it no longer leads.
     private func isSuccessor(_ node: NodeID, _ consensus: Raft, _ logSurvey: LogSurvey) -> Bool {
         guard let leader = consensus.leader, leader != node else { return true }
-        return leader == consensus.local
-            ? consensus.successor == node : logSurvey.reported[leader]?.leader != leader
+        return leader == consensus.local ? consensus.successor == node : logSurvey.reported[leader]?.leader != leader
     }
 
     private func isLongWithoutLeader(at now: Instant) -> Bool {
@@ -118,8 +113,7 @@ struct SenderRules: Sendable {
     mutating func hold(_ message: WireMessage, from sender: NodeID, at now: Instant) {
         let place = held.firstIndex { $0.sender == sender && $0.message.isRaft == message.isRaft }
         let since = place.map { held.remove(at: $0).since } ?? now
-        held =
-            held.suffix(Self.heldLimit - 1) + [Held(message: message, sender: sender, since: since)]
+        held = held.suffix(Self.heldLimit - 1) + [Held(message: message, sender: sender, since: since)]
     }
 
     /// Removes and returns the messages that are confirmed now, and those that timed out while another node leads.

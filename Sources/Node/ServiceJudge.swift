@@ -42,8 +42,7 @@ struct ServiceJudge: NodePart {
         guard answers == .yes else { return Service(.notServing, because: cause(of: .notServing)) }
         guard missing.isEmpty else { return Service(.reduced, because: cause(of: .reduced)) }
         // The plan of a fallback stays for a moment after the next revision has come.
-        let isEnding =
-            state.plan?.revision != state.revision && state.service.current?.cause == .fallback
+        let isEnding = state.plan?.revision != state.revision && state.service.current?.cause == .fallback
         if state.isFallback || isEnding || state.servingFallback != nil {
             return Service(.reduced, because: .fallback)
         }
@@ -54,8 +53,7 @@ struct ServiceJudge: NodePart {
     /// What the next better level needs: one group of each list.
     var missing: [[GroupName]] {
         guard downRoles.isEmpty else { return downRoles }
-        return roles.filter(\.role.isEngine).flatMap(\.groups).filter { $0.serves == .no }
-            .map { [$0.name] }
+        return roles.filter(\.role.isEngine).flatMap(\.groups).filter { $0.serves == .no }.map { [$0.name] }
     }
 
     /// The groups of each role in which none serves. The routers count only if they have engines.
@@ -80,8 +78,7 @@ struct ServiceJudge: NodePart {
         // A group that loads without a cause of its own continues what is recorded, such as the loss of another one.
         if !level.isWorse(than: recorded.level), let cause = recorded.cause { return cause }
         // Only an order makes it planned: a group has not ended since the revision that an operator has made.
-        guard case .order = state.revisions.last?.author,
-            missing.joined().contains(where: { restarts(of: $0).isEmpty })
+        guard case .order = state.revisions.last?.author, missing.joined().contains(where: { restarts(of: $0).isEmpty })
         else { return .failure }
         return .change
     }
@@ -92,8 +89,7 @@ struct ServiceJudge: NodePart {
         if let current = state.current(of: group), current.takesTraffic || current.isEjected {
             guard absences(in: current).isEmpty else { return .nodeLost }
             // After an outage, a router needs a moment to find its engines again.
-            return group.role == .router && state.service.current?.level == .notServing
-                ? nil : .failure
+            return group.role == .router && state.service.current?.level == .notServing ? nil : .failure
         }
         if let failure = failureOfPredecessor(of: record) {
             return failure.cause.kind == .nodeLost ? .nodeLost : .failure

@@ -1,5 +1,6 @@
 // All nodes store the same rows, so their stores differ only after a fault of memory, of a disk or of this program. The
-// leader's view carries the digest of its store. A node with another digest at the same entry fetches the leader's snapshot.
+// leader's view carries the digest of its store. A node with another digest at the same entry fetches the leader's
+// snapshot.
 
 import CBOR
 import ClusterState
@@ -15,7 +16,8 @@ struct StateRepair: Sendable {
     }
 
     private(set) var differs = false
-    /// Raft writes one snapshot for each entry at most. So a repaired store may reach the disk only with the next entry.
+    /// Raft writes one snapshot for each entry at most. So a repaired store may reach the disk only with the next
+    /// entry.
     var isSaved = true
     private var received: [UInt8] = []
 
@@ -26,11 +28,11 @@ struct StateRepair: Sendable {
     static func piece(from offset: Int, of agreed: AppliedLog) -> StatePiece {
         let rest = agreed.replica.store.encoded.dropFirst(offset)
         return StatePiece(
-            of: agreed.digest, offset: offset, bytes: Array(rest.prefix(pieceBytes)),
-            isLast: rest.count <= pieceBytes)
+            of: agreed.digest, offset: offset, bytes: Array(rest.prefix(pieceBytes)), isLast: rest.count <= pieceBytes)
     }
 
-    /// Digests can be compared only at the same entry. Each view of the leader begins the transfer anew, in case it is stuck.
+    /// Digests can be compared only at the same entry. Each view of the leader begins the transfer anew, in case it is
+    /// stuck.
     mutating func compare(_ leader: StateDigest, with own: StateDigest) -> Step? {
         guard (leader.index, leader.term) == (own.index, own.term) else { return nil }
         (differs, received) = (leader != own, [])
@@ -44,8 +46,7 @@ struct StateRepair: Sendable {
         received += piece.bytes
         guard piece.isLast else { return .ask(offset: received.count) }
         defer { received = [] }
-        guard let store = try? StateStore(decoding: received), store.digest == piece.digest.value
-        else { return nil }
+        guard let store = try? StateStore(decoding: received), store.digest == piece.digest.value else { return nil }
         differs = false
         return .restore(store)
     }

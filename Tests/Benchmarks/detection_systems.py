@@ -23,7 +23,8 @@ class Event(NamedTuple):
 
 
 class Ours:
-    """A system gives the command of a node, the subject and the state in a line of its log, and the text of its configuration."""
+    """A system gives the command of a node, the subject and the state in a line of its log, and the text of its
+    configuration."""
 
     name, program = "glm-agent", PROGRAM
     LINE = re.compile(r"\bnode-(\d+) is (alive|dead|left)$")
@@ -97,7 +98,8 @@ class WatchedCluster(Cluster):
 
     def start(self):
         for node in self.nodes:
-            node.agent = self.spawn(node.log, *node.inside(*self.system.command(node)), stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+            node.agent = self.spawn(node.log, *node.inside(*self.system.command(node)), stdout=subprocess.PIPE,
+                                    stderr=subprocess.STDOUT)
             os.set_blocking(node.agent.stdout.fileno(), False)
             self._selector.register(node.agent.stdout, selectors.EVENT_READ, node.number)
 

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """page_cache.py PROGRAM [GIB [DIRECTORY]] measures a load of weights from the disk and from the page cache.
 
-It writes one file, drops only that file from the page cache, and lets PROGRAM warm it as a spare does. A load maps the file
-and copies it, as safetensors does. Some hosts reclaim cached pages although memory is free, so a round counts only if
-the warming kept the whole file. The exit code is 1 if fewer than three of twelve rounds count.
+It writes one file, drops only that file from the page cache, and lets PROGRAM warm it as a spare does. A load maps the
+file and copies it, as safetensors does. Some hosts reclaim cached pages although memory is free, so a round counts only
+if the warming kept the whole file. The exit code is 1 if fewer than three of twelve rounds count.
 """
 
 import json
@@ -58,7 +58,8 @@ def main(program, gibibytes="3", parent="/var/tmp"):
             if read_cold < size * 0.99 or first["cached_bytes"] > size * 0.01:
                 sys.exit(f"{parent} cannot be made cold; name a directory on a local disk")
             if last["cached_bytes"] < size * 0.99 or read_hot > size * 0.01:
-                print(f"not counted: the warming kept {last['cached_bytes'] >> 20} MiB, and the load read {read_hot >> 20} MiB")
+                print(f"not counted: the warming kept {last['cached_bytes'] >> 20} MiB, "
+                      f"and the load read {read_hot >> 20} MiB")
                 continue
             for name, seconds in zip(times, (cold, warming, hot, check)):
                 times[name].append(seconds)

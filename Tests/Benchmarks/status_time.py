@@ -34,7 +34,8 @@ def main(program):
             # The rehearsal is ready when one node says so. This node may learn it later.
             seconds_of([program, "wait", "ready", "--timeout", "1m", "--socket", socket])
             commands = [[program, "status", "--socket", socket],
-                        ["curl", "--silent", "--show-error", "--fail", "--unix-socket", socket, "http://localhost/v1/status"]]
+                        ["curl", "--silent", "--show-error", "--fail", "--unix-socket", socket,
+                         "http://localhost/v1/status"]]
             rounds = [[seconds_of(command) for command in commands] for _ in range(101)]
         finally:
             rehearsal.terminate()

@@ -29,12 +29,14 @@ def broken_references(name):
         references = {(path, ROOT) for path in PATH.findall(line)}
         if file.suffix == ".md":
             references |= {(link, file.parent) for link in LINK.findall(re.sub(r"`[^`]*`", "", line))}
-        for reference in sorted({reference for reference, directory in references if not exists(reference, file, directory)}):
+        for reference in sorted(
+                {reference for reference, directory in references if not exists(reference, file, directory)}):
             yield f"{name}:{number}: {reference} does not exist"
 
 
 def main():
-    names = subprocess.check_output(["git", "ls-files", "--cached", "--others", "--exclude-standard"], cwd=ROOT, text=True)
+    names = subprocess.check_output(["git", "ls-files", "--cached", "--others", "--exclude-standard"],
+                                    cwd=ROOT, text=True)
     broken = [text for name in names.splitlines() if (ROOT / name).is_file() for text in broken_references(name)]
     sys.exit("\n".join(broken) or None)
 

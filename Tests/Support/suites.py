@@ -18,7 +18,8 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-# These suites only compute. They run only when a core is idle, so that they do not delay the suites with real processes.
+# These suites only compute. They run only when a core is idle, so that they do not delay the suites with real
+# processes.
 COMPUTING = re.compile(
     "(Base|CBOR|YAML|Ascend|Diagnosis|Profiles|Planning|Doctor|Supervision|Membership|Consensus|ClusterState"
     "|WireProtocol|Node|Simulation|Tidy|Fuzz)Tests")

@@ -11,8 +11,7 @@ func readAPIKey(_ path: String) throws(PlainError) -> String {
     do throws(FileReadError) {
         file = try readConfigurationFile(path)
     } catch {
-        let remedy =
-            error.adviceToReader ?? "copy it from another node, or create it once: \(create)"
+        let remedy = error.adviceToReader ?? "copy it from another node, or create it once: \(create)"
         throw PlainError("\(error); \(remedy)")
     }
     guard file.mode & 0o077 == 0 else {

@@ -13,12 +13,9 @@ extension AccessPolicy {
         gethostname(&name, name.count - 1)
         hostNames =
             nodes + [
-                String(
-                    decoding: name.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) },
-                    as: UTF8.self)
+                String(decoding: name.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
             ]
-        guard let fields = reader?.fields(["anonymous", "users", "groups", "tokens", "host_names"])
-        else {
+        guard let fields = reader?.fields(["anonymous", "users", "groups", "tokens", "host_names"]) else {
             return
         }
         hostNames += fields["host_names"]?.list(of: "host names")?.compactMap { $0.string() } ?? []
@@ -40,8 +37,7 @@ extension AccessPolicy {
         }
     }
 
-    private static func role(_ reader: YAMLReader, upTo limit: AccessRole = .change) -> AccessRole?
-    {
+    private static func role(_ reader: YAMLReader, upTo limit: AccessRole = .change) -> AccessRole? {
         reader.choice(of: AccessRole.allCases.filter { $0 <= limit }.map(\.rawValue))
             .flatMap(AccessRole.init(rawValue:))
     }

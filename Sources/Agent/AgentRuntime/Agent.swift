@@ -73,8 +73,7 @@ public final class Agent {
         }
         let (driver, directory) = (driver, configuration.stateDirectory)
         notes = AgentNotes(of: own.node) { driver.give(.noted($0)) }
-        disk = DiskMonitor(
-            loop, of: own.node, stateDirectory: directory, store: store, notes: notes)
+        disk = DiskMonitor(loop, of: own.node, stateDirectory: directory, store: store, notes: notes)
         control = ControlListeners(loop, configuration, notes: notes)
         shards = ShardRunner(driver, configuration, notes: notes)
         loads = LoadKeeper(driver, configuration)
@@ -171,8 +170,7 @@ public final class Agent {
     /// running shards stay.
     public static func setRaftStateAside(_ configuration: AgentConfiguration) throws(AgentError) {
         do throws(StorageError) {
-            try DurableStore.setAside(
-                "\(configuration.stateDirectory)/consensus", at: Loop.wallTime)
+            try DurableStore.setAside("\(configuration.stateDirectory)/consensus", at: Loop.wallTime)
         } catch {
             throw AgentError(error)
         }
@@ -191,7 +189,8 @@ public final class Agent {
             fail(
                 AgentError(
                     "this node and \(node) have the state of different clusters; the cluster of \(node) continues. "
-                        + "The Raft log of this node is kept in \(kept), and it joins that cluster. Its engines continue to run",
+                        + "The Raft log of this node is kept in \(kept), and it joins that cluster. "
+                        + "Its engines continue to run",
                     kind: .mustReset))
         case .prepare(let shard, let request):
             preparer.prepare(shard, request) { [driver] in driver.give(.prepared(shard, $0)) }
@@ -272,8 +271,7 @@ extension Agent: ControlSource {
         facts.rejectingSecret = peers.transport?.refusing ?? []
         facts.distrust = distrust
         return driver.machine.status(
-            at: driver.loop.now, wall: driver.loop.wallTime, agent: facts,
-            withEngineText: role.seesEngineText)
+            at: driver.loop.now, wall: driver.loop.wallTime, agent: facts, withEngineText: role.seesEngineText)
     }
 
     public var distrust: [String] { (peers.transport?.distrust ?? []).map(\.printable) }
@@ -294,23 +292,19 @@ extension Agent: ControlSource {
         notifier.test(completion: completion)
     }
 
-    public func operate(
-        _ request: OperatorRequest, by name: String?, completion: @escaping (PeerAnswer) -> Void
-    ) {
+    public func operate(_ request: OperatorRequest, by name: String?, completion: @escaping (PeerAnswer) -> Void) {
         driver.operate(request, by: name, completion: completion)
     }
 
     public func diagnose(
-        _ options: DoctorOptions, onProgress: @escaping (String) -> Void,
-        completion: @escaping (DoctorReport) -> Void
+        _ options: DoctorOptions, onProgress: @escaping (String) -> Void, completion: @escaping (DoctorReport) -> Void
     ) {
         doctor.diagnose(options, onProgress: onProgress, completion: completion)
     }
 }
 
 extension AgentConfiguration {
-    fileprivate func node(_ local: NodeID, interface: String, version: String) -> NodeConfiguration
-    {
+    fileprivate func node(_ local: NodeID, interface: String, version: String) -> NodeConfiguration {
         var node = NodeConfiguration(
             cluster: cluster, version: version, local: local, interface: interface, nodes: nodes,
             deployment: deployment)

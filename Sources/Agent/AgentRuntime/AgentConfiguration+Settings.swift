@@ -23,7 +23,6 @@ extension AgentConfiguration {
 
     /// The status shows settings that differ, and it must not show a URL.
     private func checksum(of values: [String]) -> String {
-        values.isEmpty
-            ? "off" : "checksum \(sha256(values.joined(separator: " ")).prefix(6))"
+        values.isEmpty ? "off" : "checksum \(sha256(values.joined(separator: " ")).prefix(6))"
     }
 }

@@ -68,8 +68,7 @@ public struct AgentConfiguration: Sendable {
     var sharedLines: [String] = []
 
     /// The first line of a file that `apply` has written.
-    public static let header =
-        "# `glm-agent apply` has written this file, and replaces it with the next change."
+    public static let header = "# `glm-agent apply` has written this file, and replaces it with the next change."
     /// Where a node has its file.
     public static let directory = "/etc/glm-agent"
 
@@ -82,11 +81,11 @@ public struct AgentConfiguration: Sendable {
     /// The fields that `apply` may replace without a restart of the agent.
     private static let seedFields = DeploymentReader.fields + ["also_allow"]
 
-    /// The other settings of a file, without comments, layout and the lines of one node. Empty if it has a syntax error.
+    /// The other settings of a file, without comments, layout and the lines of one node. Empty if it has a syntax
+    /// error.
     public static func sharedSettings(in text: String) -> [String] {
         let lines = text.split(separator: "\n").map(String.init).filter { !isOwnLine($0) }
-        let members =
-            (try? YAMLNode(parsing: lines.joined(separator: "\n"), file: ""))?.members ?? []
+        let members = (try? YAMLNode(parsing: lines.joined(separator: "\n"), file: ""))?.members ?? []
         return members.filter { !seedFields.contains($0.name) }.map {
             "\($0.name): \($0.value.text)"
         }.sorted()
@@ -204,8 +203,7 @@ extension AgentConfiguration {
     ) throws(ConfigurationError) -> AgentConfiguration {
         let log = DiagnosticLog()
         let reader = ConfigurationReader(
-            root: YAMLReader(try YAMLNode(parsing: text, file: file), log: log),
-            needsSecret: needsSecret, read: read)
+            root: YAMLReader(try YAMLNode(parsing: text, file: file), log: log), needsSecret: needsSecret, read: read)
         var configuration = try log.result(reader.configuration())
         configuration.warnings = log.warnings
         if text.hasPrefix(header) {

@@ -45,7 +45,6 @@ extension AgentError {
             return
         }
         let holder = SocketHolder.describe(endpoint).map { "; \(endpoint) is held by \($0)" } ?? ""
-        self.init(
-            "\(error)\(holder)", remedy: "End that process, or give the agent another `\(field)`.")
+        self.init("\(error)\(holder)", remedy: "End that process, or give the agent another `\(field)`.")
     }
 }

@@ -41,8 +41,7 @@ struct RecentLines {
     /// Drops the oldest lines if the limit requires it.
     mutating func append(_ lines: [UInt8]) {
         bytes += lines
-        guard bytes.count > Self.limitBytes,
-            let end = bytes.suffix(Self.limitBytes).firstIndex(of: UInt8(ascii: "\n"))
+        guard bytes.count > Self.limitBytes, let end = bytes.suffix(Self.limitBytes).firstIndex(of: UInt8(ascii: "\n"))
         else { return }
         bytes.removeSubrange(...end)
         start += UInt64(end + 1)

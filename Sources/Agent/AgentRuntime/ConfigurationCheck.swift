@@ -61,12 +61,9 @@ extension AgentConfiguration {
             let known = host.interfaces.map(\.name)
             findings.errors.append(
                 diagnostic(
-                    "interface",
-                    "this host has no interface \"\(interface)\""
-                        + suggestion(for: interface, in: known)))
+                    "interface", "this host has no interface \"\(interface)\"" + suggestion(for: interface, in: known)))
         }
-        if let httpListen, !Self.anyAddresses.contains(httpListen.host), !host.owns(httpListen.host)
-        {
+        if let httpListen, !Self.anyAddresses.contains(httpListen.host), !host.owns(httpListen.host) {
             findings.errors.append(
                 diagnostic(
                     "http_listen",
@@ -98,19 +95,15 @@ extension AgentConfiguration {
     /// An error at that field, or at the beginning of the file if the field is missing.
     public func diagnostic(_ field: String, _ message: String) -> Diagnostic {
         let start = SourceLocation(file: "the configuration", line: 1, column: 1)
-        return Diagnostic(
-            location: places[field] ?? places[""] ?? start, field: field, message: message)
+        return Diagnostic(location: places[field] ?? places[""] ?? start, field: field, message: message)
     }
 
-    private func checkAddress(
-        _ own: ConfiguredNode, on host: HostFacts, _ findings: inout ConfigurationFindings
-    ) {
+    private func checkAddress(_ own: ConfiguredNode, on host: HostFacts, _ findings: inout ConfigurationFindings) {
         guard !host.owns(own.address) else { return }
         findings.errors.append(
             diagnostic(
                 ownNode == nil ? "nodes" : "node",
-                "this host does not have the address \(own.address) of \(own.node); correct `nodes` or "
-                    + "`node`"))
+                "this host does not have the address \(own.address) of \(own.node); correct `nodes` or " + "`node`"))
     }
 
     private static let anyAddresses = ["0.0.0.0", "::"]
@@ -139,8 +132,7 @@ extension AgentConfiguration {
             findings.obstacles.append(diagnostic("state_directory", problem))
         } else if access(place, W_OK | X_OK) != 0 {
             // The agent may run as another user.
-            findings.warnings.append(
-                diagnostic("state_directory", "this user cannot write into \(place)"))
+            findings.warnings.append(diagnostic("state_directory", "this user cannot write into \(place)"))
         }
     }
 
@@ -200,9 +192,7 @@ extension AgentConfiguration {
         var visible = engine.image?.dockerOptions ?? []
         if case .command(let words) = engine {
             let arguments = profile.roles.flatMap(profile.arguments(of:))
-            visible =
-                words
-                + (arguments + (profile.router?.arguments ?? [])).flatMap { [$0.flag] + $0.values }
+            visible = words + (arguments + (profile.router?.arguments ?? [])).flatMap { [$0.flag] + $0.values }
         }
         guard visible.masked != visible else { return }
         findings.warnings.append(
@@ -215,15 +205,13 @@ extension AgentConfiguration {
     /// This is only a warning, because the engines of this node need no key.
     private func checkKey(_ findings: inout ConfigurationFindings) {
         do throws(PlainError) { _ = try profile.clientKey() } catch {
-            findings.warnings.append(
-                diagnostic("api_key_file", "no router can start on this node: \(error)"))
+            findings.warnings.append(diagnostic("api_key_file", "no router can start on this node: \(error)"))
         }
     }
 
     private func checkModel(_ findings: inout ConfigurationFindings) {
         guard engine != .rehearsal, access(modelPath, R_OK) != 0 else { return }
-        findings.warnings.append(
-            diagnostic("model_path", "\(modelPath): \(String(cString: strerror(errno)))"))
+        findings.warnings.append(diagnostic("model_path", "\(modelPath): \(String(cString: strerror(errno)))"))
     }
 }
 

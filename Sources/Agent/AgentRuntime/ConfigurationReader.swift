@@ -56,9 +56,7 @@ struct ConfigurationReader: SettingsReader {
         let warmsWeights = fields["warm_weights"]?.boolean() ?? true
         let joins = fields["join"]?.boolean() ?? false
         let interface = fields["interface"].flatMap(self.interface)
-        guard let cluster, let nodes, let secret, let deployment,
-            root.log.diagnostics.isEmpty
-        else { return nil }
+        guard let cluster, let nodes, let secret, let deployment, root.log.diagnostics.isEmpty else { return nil }
         // The file of a joining node need not name all nodes.
         for profile in deployment.profiles where !joins {
             checkPlacement(of: profile, on: nodes, agentPorts: agentPorts, fields)
@@ -66,12 +64,10 @@ struct ConfigurationReader: SettingsReader {
         return AgentConfiguration(
             cluster: cluster, nodes: nodes, joins: joins, ownNode: own,
             interface: interface, secret: secret,
-            secretDirectory: String(
-                secretPath.reversed().drop { $0 != "/" }.dropFirst().reversed()),
+            secretDirectory: String(secretPath.reversed().drop { $0 != "/" }.dropFirst().reversed()),
             allowed: allowed, formerDeployments: former,
             stateDirectory: fields["state_directory"].flatMap(path) ?? "/var/lib/glm-agent",
-            controlSocket: fields["control_socket"].flatMap(path)
-                ?? "/run/glm-agent/agent.sock",
+            controlSocket: fields["control_socket"].flatMap(path) ?? "/run/glm-agent/agent.sock",
             peerPort: peerPort, httpListen: listener, deployment: deployment,
             ascendEnvironment: ascendEnvironment, hostTuning: hostTuning,
             firewall: firewall, firewallTrusted: trusted,
@@ -134,8 +130,7 @@ struct ConfigurationReader: SettingsReader {
         guard let name = name(reader), let nodes else { return nil }
         let known = nodes.map(\.node.name)
         guard known.contains(name) else {
-            reader.report(
-                "there is no node \"\(name)\" in nodes\(suggestion(for: name, in: known))")
+            reader.report("there is no node \"\(name)\" in nodes\(suggestion(for: name, in: known))")
             return nil
         }
         return NodeID(name)
@@ -177,11 +172,9 @@ struct ConfigurationReader: SettingsReader {
             return nil
         }
         let isSpace = { (byte: UInt8) in [0x20, 0x09, 0x0A, 0x0D].contains(byte) }
-        let trimmed = Array(
-            file.bytes.drop(while: isSpace).reversed().drop(while: isSpace).reversed())
+        let trimmed = Array(file.bytes.drop(while: isSpace).reversed().drop(while: isSpace).reversed())
         guard trimmed.count >= 32 else {
-            reader.report(
-                "\(path) has \(trimmed.count) bytes, but needs at least 32; \(next)")
+            reader.report("\(path) has \(trimmed.count) bytes, but needs at least 32; \(next)")
             return nil
         }
         return trimmed
@@ -218,9 +211,7 @@ struct ConfigurationReader: SettingsReader {
         return parse(reader, expected) { $0.isInterfaceName ? $0 : nil }
     }
 
-    private func mode<Mode: CaseIterable & RawRepresentable<String>>(
-        _ reader: YAMLReader?, or standard: Mode
-    ) -> Mode {
+    private func mode<Mode: CaseIterable & RawRepresentable<String>>(_ reader: YAMLReader?, or standard: Mode) -> Mode {
         reader?.choice(of: Mode.allCases.map(\.rawValue)).flatMap(Mode.init(rawValue:)) ?? standard
     }
 }

@@ -28,9 +28,7 @@ final class ControlListeners {
         guard let endpoint = configuration.httpListen else { return }
         do throws(UVError) {
             servers.append(
-                try ControlServer(
-                    loop, listen: .tcp(endpoint), source: source, access: configuration.accessPolicy
-                ))
+                try ControlServer(loop, listen: .tcp(endpoint), source: source, access: configuration.accessPolicy))
         } catch {
             throw AgentError(error, listeningOn: endpoint, field: "http_listen")
         }
@@ -53,9 +51,7 @@ final class ControlListeners {
             servers[index].close()
             servers[index] = server
             notes.set(.socket, [])
-            log(
-                .warning,
-                "\(configuration.controlSocket) was removed; the agent listens there again")
+            log(.warning, "\(configuration.controlSocket) was removed; the agent listens there again")
         } catch {
             let problem = AgentProblem(
                 "the control socket was removed, and the agent cannot create it again: \(error.problem)",
@@ -72,9 +68,7 @@ final class ControlListeners {
                 loop, listen: .unix(path: path, mode: configuration.accessPolicy.socketMode),
                 source: source, access: configuration.accessPolicy)
         } catch {
-            throw AgentError(
-                "\(error)", remedy: "Give the agent another `control_socket`, or correct this path."
-            )
+            throw AgentError("\(error)", remedy: "Give the agent another `control_socket`, or correct this path.")
         }
     }
 
@@ -85,9 +79,7 @@ final class ControlListeners {
         let directory = String(path[..<slash])
         guard !Files.exists(directory) else { return }
         guard mkdir(directory, 0o755) == 0 else {
-            let reason =
-                errno == ENOENT
-                ? "its parent directory is missing too" : String(cString: strerror(errno))
+            let reason = errno == ENOENT ? "its parent directory is missing too" : String(cString: strerror(errno))
             throw AgentError(
                 "control_socket: the directory \(directory) does not exist (\(reason))",
                 remedy: "Create it, or give the agent another `control_socket`.")

@@ -19,8 +19,8 @@ public struct DeploymentFile: Sendable {
     /// The fields of agent.yaml that are the deployment.
     public static let fields = DeploymentReader.fields
 
-    /// Reads a file, and the files that it names. The path `-` means standard input. A hidden secret in the file keeps the value
-    /// that it has in the cluster. Only then is `wanted` called.
+    /// Reads a file, and the files that it names. The path `-` means standard input. A hidden secret in the file keeps
+    /// the value that it has in the cluster. Only then is `wanted` called.
     /// - Throws: a ``ConfigurationError`` with all errors of the file, or the error of `wanted`.
     public init(_ path: String, ifMissing advice: String, wanted: () throws -> Deployment?) throws {
         let isInput = ["-", "/dev/stdin"].contains(path)
@@ -44,8 +44,7 @@ public struct DeploymentFile: Sendable {
             (cluster, whole) = (fields?["cluster"]?.string(), nil)
             deployment = try log.result(fields.flatMap { reader.deployment($0, nodes: nil) })
         } else {
-            let reader = ConfigurationReader(
-                root: top, needsSecret: false, read: readConfigurationFile)
+            let reader = ConfigurationReader(root: top, needsSecret: false, read: readConfigurationFile)
             let read = try log.result(reader.configuration())
             (deployment, cluster, whole) = (read.deployment, read.cluster, read)
         }
@@ -56,9 +55,7 @@ public struct DeploymentFile: Sendable {
 extension AgentConfiguration {
     /// The configuration of another node, from the contents of its agent.yaml and its profile file.
     /// - Throws: all errors of these files.
-    public init(text: String, file: String = directory + "/agent.yaml", profile: [UInt8])
-        throws(ConfigurationError)
-    {
+    public init(text: String, file: String = directory + "/agent.yaml", profile: [UInt8]) throws(ConfigurationError) {
         self = try Self.parse(text, file: file, needsSecret: false) { _ in
             ConfigurationFile(bytes: profile, mode: 0o600)
         }

@@ -19,12 +19,9 @@ struct DeploymentReader: SettingsReader {
         ] + Policy.fields
 
     /// The deployment; nil if an error was reported. `nodes` is nil if the file lists none.
-    func deployment(_ fields: YAMLFields, nodes: [ConfiguredNode]?, agentPorts: [UInt16] = [])
-        -> Deployment?
-    {
+    func deployment(_ fields: YAMLFields, nodes: [ConfiguredNode]?, agentPorts: [UInt16] = []) -> Deployment? {
         for value in root.node.hiddenValues {
-            root.log.report(
-                "a value is hidden; print the file again with --with-secrets", at: value.location)
+            root.log.report("a value is hidden; print the file again with --with-secrets", at: value.location)
         }
         let endpoint = fields["endpoint"].flatMap { self.endpoint($0, nodes ?? [], agentPorts) }
         let keyFile = fields["api_key_file"].flatMap(self.keyFile)
@@ -39,8 +36,7 @@ struct DeploymentReader: SettingsReader {
         guard let profile, let overrides, let modelPath, fits(profile, endpoint, fields) else {
             return nil
         }
-        var deployment = Deployment(
-            profile: profile, modelPath: modelPath, engine: engine, policy: policy)
+        var deployment = Deployment(profile: profile, modelPath: modelPath, engine: engine, policy: policy)
         deployment.endpoint = endpoint
         deployment.fallbacks = (fields["fallback"]?.list(of: "profiles") ?? []).compactMap {
             fallback($0, of: profile, overrides)
@@ -54,24 +50,18 @@ struct DeploymentReader: SettingsReader {
 
     // MARK: - The entry
 
-    private func endpoint(_ reader: YAMLReader, _ nodes: [ConfiguredNode], _ agentPorts: [UInt16])
-        -> ServiceEndpoint?
-    {
+    private func endpoint(_ reader: YAMLReader, _ nodes: [ConfiguredNode], _ agentPorts: [UInt16]) -> ServiceEndpoint? {
         let expected =
             "a free IPv4 address of the nodes' network with a port (10.0.0.100:6688), balancer, or balancer:PORT"
         guard let endpoint = parse(reader, expected, ServiceEndpoint.init(scalar:)) else {
             return nil
         }
         if let node = nodes.first(where: { $0.address == endpoint.address?.host }) {
-            reader.report(
-                "this is the address of \(node.node); choose an address of the same network that no host has"
-            )
+            reader.report("this is the address of \(node.node); choose an address of the same network that no host has")
         } else if endpoint.address != nil, nodes.contains(where: { $0.address.contains(":") }) {
-            reader.report(
-                "an address can float only between nodes with IPv4 addresses; write balancer")
+            reader.report("an address can float only between nodes with IPv4 addresses; write balancer")
         } else if ([7600, 7601] + agentPorts.map(Int.init)).contains(endpoint.port) {
-            reader.report(
-                "port \(endpoint.port) belongs to the agent; choose another port, such as 6688")
+            reader.report("port \(endpoint.port) belongs to the agent; choose another port, such as 6688")
         } else {
             return endpoint
         }
@@ -79,9 +69,7 @@ struct DeploymentReader: SettingsReader {
     }
 
     /// Reports a profile that clients could not reach at the endpoint.
-    private func fits(_ profile: Profile, _ endpoint: ServiceEndpoint?, _ fields: YAMLFields)
-        -> Bool
-    {
+    private func fits(_ profile: Profile, _ endpoint: ServiceEndpoint?, _ fields: YAMLFields) -> Bool {
         guard let error = endpoint?.validationError(for: profile) else { return true }
         fields["endpoint"]?.report(error)
         return false
@@ -90,8 +78,7 @@ struct DeploymentReader: SettingsReader {
     private func keyFile(_ reader: YAMLReader) -> String? {
         // The path is a part of the deployment, so it must not depend on the machine that reads the file.
         parse(reader, "a path without braces") {
-            $0.isEmpty || $0.contains("{")
-                ? nil : $0.hasPrefix("/") ? $0 : "\(AgentConfiguration.directory)/\($0)"
+            $0.isEmpty || $0.contains("{") ? nil : $0.hasPrefix("/") ? $0 : "\(AgentConfiguration.directory)/\($0)"
         }
     }
 
@@ -101,20 +88,15 @@ struct DeploymentReader: SettingsReader {
             return reader.report("the key needs a router; set groups.router to 1 or more")
         }
         if deployment.profiles.contains(where: { $0.routerKeyFile != file }) {
-            reader.report(
-                "the router has another --api-key; remove it from overrides and from the profile")
+            reader.report("the router has another --api-key; remove it from overrides and from the profile")
         } else if routers.contains(where: {
             RouterProgram(command: $0.command)?.refuses("--api-key") == true
         }) {
-            reader.report(
-                "the router of this profile cannot demand a key; use sglang_router, or let a proxy demand it"
-            )
+            reader.report("the router of this profile cannot demand a key; use sglang_router, or let a proxy demand it")
         }
     }
 
-    private func fallback(_ reader: YAMLReader, of main: Profile, _ overrides: ProfileOverrides)
-        -> Profile?
-    {
+    private func fallback(_ reader: YAMLReader, of main: Profile, _ overrides: ProfileOverrides) -> Profile? {
         guard let base = namedOrWhole(reader) else { return nil }
         let fallback = collecting(in: "in the fallback \(base.name): ") {
             () throws(ConfigurationError) in
@@ -178,9 +160,7 @@ struct DeploymentReader: SettingsReader {
     }
 
     /// The profile with `groups` and `overrides`. `overrides` is nil if they have errors.
-    private func adjusted(_ base: Profile, by overrides: ProfileOverrides?, _ fields: YAMLFields)
-        -> Profile?
-    {
+    private func adjusted(_ base: Profile, by overrides: ProfileOverrides?, _ fields: YAMLFields) -> Profile? {
 
         let counts = fields["groups"].map(base.counts(in:)) ?? [:]
         // Overrides for the router are valid even while its number is 0.
@@ -220,21 +200,17 @@ struct DeploymentReader: SettingsReader {
             return nil
         }
         return collecting { () throws(ConfigurationError) in
-            try Profile.parse(
-                String(decoding: file.bytes, as: UTF8.self), file: path, suspicions: root.log)
+            try Profile.parse(String(decoding: file.bytes, as: UTF8.self), file: path, suspicions: root.log)
         }
     }
 
     /// The result of `make`; nil if it fails. Its errors are added to the log.
-    private func collecting<Value>(
-        in context: String = "", _ make: () throws(ConfigurationError) -> Value
-    ) -> Value? {
+    private func collecting<Value>(in context: String = "", _ make: () throws(ConfigurationError) -> Value) -> Value? {
         do throws(ConfigurationError) {
             return try make()
         } catch {
             for diagnostic in error.diagnostics {
-                root.log.report(
-                    context + diagnostic.message, at: diagnostic.location, field: diagnostic.field)
+                root.log.report(context + diagnostic.message, at: diagnostic.location, field: diagnostic.field)
             }
             return nil
         }

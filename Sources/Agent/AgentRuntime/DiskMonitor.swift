@@ -31,10 +31,7 @@ final class DiskMonitor {
     /// When the current slow write began.
     private var slowWriteSince: WallTime?
 
-    init(
-        _ loop: Loop, of node: NodeID, stateDirectory: String, store: DurableStore,
-        notes: AgentNotes
-    ) {
+    init(_ loop: Loop, of node: NodeID, stateDirectory: String, store: DurableStore, notes: AgentNotes) {
         self.loop = loop
         self.node = node
         self.stateDirectory = stateDirectory
@@ -89,8 +86,7 @@ final class DiskMonitor {
         case .over(let time):
             slowWriteSince = nil
             expireNoteLater()
-            note = .slowWrite(
-                directory: store.directory, milliseconds: Int(time.millisecondsRoundedUp))
+            note = .slowWrite(directory: store.directory, milliseconds: Int(time.millisecondsRoundedUp))
         }
         notes.set(.disk, [note], logs: false)
         guard loop.now >= slowLogDue else { return }

@@ -57,15 +57,13 @@ final class EngineClients {
         var addresses = CanaryClient.Addresses()
         guard let sender = machine.state.instance(call.route.sender.id),
             let deployment = machine.state.deployment(ofRevision: sender.revision),
-            sender.nodes[0] == machine.configuration.local
-                || !isLoopbackOfOtherHost(sender.assignment.http)
+            sender.nodes[0] == machine.configuration.local || !isLoopbackOfOtherHost(sender.assignment.http)
         else { return }
         for shard in call.route.engines {
             guard let instance = machine.state.instance(shard.id) else { return }
             addresses.http[shard] = instance.assignment.http
             addresses.bootstrap = addresses.bootstrap ?? instance.assignment.bootstrap
-            addresses.apiKey =
-                machine.state.deployment(ofRevision: instance.revision)?.profile.engineKey
+            addresses.apiKey = machine.state.deployment(ofRevision: instance.revision)?.profile.engineKey
         }
         if call.route.isEntry {
             addresses.apiKey = routerKey ?? addresses.apiKey
@@ -86,8 +84,7 @@ final class EngineClients {
 
     func write(_ record: HealthRecord) {
         guard let file = recording else { return }
-        files.run({ () throws(UVError) in try file.write(Array((record.json.compact + "\n").utf8)) }
-        ) { [weak self] in
+        files.run({ () throws(UVError) in try file.write(Array((record.json.compact + "\n").utf8)) }) { [weak self] in
             guard case .failure(let error) = $0 else { return }
             self?.recording = nil
             AgentLog()(.warning, "the recording of the health ends: \(error)")
@@ -109,11 +106,11 @@ final class EngineClients {
         }
     }
 
-    /// A shard of another node may listen on the loopback address there. On this host, that address could reach another server.
+    /// A shard of another node may listen on the loopback address there. On this host, that address could reach another
+    /// server.
     private func isLoopbackOfOtherHost(_ endpoint: Endpoint) -> Bool {
         let isLoopback = { (host: String) in host.hasPrefix("127.") || host == "::1" }
-        return isLoopback(endpoint.host)
-            && !driver.machine.members.contains { isLoopback($0.address) }
+        return isLoopback(endpoint.host) && !driver.machine.members.contains { isLoopback($0.address) }
     }
 
     /// Probes rank 0 on another node.

@@ -41,15 +41,13 @@ final class FaultInjector {
     }
 
     private func afterAnswer(_ completion: (PeerAnswer) -> Void, _ body: @escaping () -> Void) {
-        let answer = InjectionAnswer(
-            injectedAt: loop.wallTime + Self.answerTime, processes: [getpid()])
+        let answer = InjectionAnswer(injectedAt: loop.wallTime + Self.answerTime, processes: [getpid()])
         completion(.document(of: answer))
         timer = loop.after(Self.answerTime, body)
     }
 
     private func signal(
-        _ shard: ShardID, _ number: Int32, _ fault: InjectedFault,
-        _ completion: @escaping (PeerAnswer) -> Void
+        _ shard: ShardID, _ number: Int32, _ fault: InjectedFault, _ completion: @escaping (PeerAnswer) -> Void
     ) {
         log(.warning, "an operator has ordered a drill: \(fault.word) \(shard)")
         let wall = loop.wallTime

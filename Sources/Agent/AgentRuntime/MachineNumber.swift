@@ -10,13 +10,10 @@ enum MachineNumber {
     /// Identifies the installed system. A state directory records the machine on which it was made.
     static func lasting(_ root: HostRoot) -> UInt64 {
         // If systemd cannot store the machine id, it draws one for this boot only and creates this file.
-        guard !Files.exists(root.path("/run/machine-id")),
-            let text = text("/etc/machine-id", root)
-        else { return 0 }
+        guard !Files.exists(root.path("/run/machine-id")), let text = text("/etc/machine-id", root) else { return 0 }
         // During the first boot of an image, the file is empty or contains "uninitialized" (machine-id(5)).
         let name = text.prefix { $0 != "\n" }
-        guard name.utf8.count == 32, name.allSatisfy(\.isHexDigit),
-            name.contains(where: { $0 != "0" })
+        guard name.utf8.count == 32, name.allSatisfy(\.isHexDigit), name.contains(where: { $0 != "0" })
         else { return 0 }
         return name.utf8.fnv1a
     }

@@ -57,10 +57,7 @@ final class NodeDriver {
     }
 
     /// `completion` is called exactly once, by ``answer(_:with:)``.
-    func operate(
-        _ request: OperatorRequest, by name: String? = nil,
-        completion: @escaping (PeerAnswer) -> Void
-    ) {
+    func operate(_ request: OperatorRequest, by name: String? = nil, completion: @escaping (PeerAnswer) -> Void) {
         guard !isStopped else { return completion(.refused(.stopping)) }
         lastRequest += 1
         answers[RequestID(lastRequest)] = completion

@@ -10,8 +10,7 @@ public struct NumericAddress: Hashable, Sendable {
     /// nil if the text is not an IP address.
     public init?(_ text: String) {
         // The canonical form would silently drop a zone such as `%eth0`.
-        guard !text.contains("%"), let endpoint = try? Endpoint(host: text, port: 0).canonical()
-        else { return nil }
+        guard !text.contains("%"), let endpoint = try? Endpoint(host: text, port: 0).canonical() else { return nil }
         self.text = endpoint.host
     }
 }
@@ -19,8 +18,7 @@ public struct NumericAddress: Hashable, Sendable {
 extension Endpoint {
     /// Parses `10.0.0.1:7601` or `[fd00::1]:7601`; nil for anything else.
     init?(text: String) {
-        guard let parsed = Endpoint(parsing: text), parsed.port > 0,
-            let address = NumericAddress(parsed.host)
+        guard let parsed = Endpoint(parsing: text), parsed.port > 0, let address = NumericAddress(parsed.host)
         else { return nil }
         self.init(host: address.text, port: parsed.port)
     }

@@ -17,9 +17,7 @@ public struct OwnNodeError: Error, Hashable, Sendable, CustomStringConvertible {
 extension AgentConfiguration {
     /// The entry of this node and the interface with its address.
     /// - Throws: an error if no entry or several entries match this host, or if no interface has the address.
-    public func findOwnNode(
-        on host: HostFacts
-    ) throws(OwnNodeError) -> (node: ConfiguredNode, interface: String) {
+    public func findOwnNode(on host: HostFacts) throws(OwnNodeError) -> (node: ConfiguredNode, interface: String) {
         let own = try ownEntry(on: host)
         if let interface { return (own, interface) }
         guard let carrier = host.interface(of: own.address) else {

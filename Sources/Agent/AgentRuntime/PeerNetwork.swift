@@ -25,10 +25,7 @@ final class PeerNetwork {
     /// Since when each peer refuses this agent because of another one with the same name.
     private var refusedSince: [NodeID: Instant] = [:]
 
-    init(
-        _ driver: NodeDriver, _ configuration: AgentConfiguration, own: ConfiguredNode,
-        keyFile: KeyFile
-    ) {
+    init(_ driver: NodeDriver, _ configuration: AgentConfiguration, own: ConfiguredNode, keyFile: KeyFile) {
         self.driver = driver
         self.configuration = configuration
         self.own = own
@@ -107,7 +104,6 @@ final class PeerNetwork {
     private func isDuplicate(refusedBy node: NodeID) -> Bool {
         let since = refusedSince[node] ?? driver.loop.now
         refusedSince[node] = since
-        return driver.loop.now - since >= Self.duplicateTimeout
-            && refusedSince.count > transport?.connected.count ?? 0
+        return driver.loop.now - since >= Self.duplicateTimeout && refusedSince.count > transport?.connected.count ?? 0
     }
 }

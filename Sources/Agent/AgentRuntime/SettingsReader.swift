@@ -16,9 +16,7 @@ extension SettingsReader {
         return parts.count == 1 ? "." : parts.dropLast().joined(separator: "/")
     }
 
-    func contents(
-        of path: String, for reader: YAMLReader, ifMissing next: String? = nil
-    ) -> ConfigurationFile? {
+    func contents(of path: String, for reader: YAMLReader, ifMissing next: String? = nil) -> ConfigurationFile? {
         do throws(FileReadError) {
             return try read(path)
         } catch {
@@ -41,8 +39,7 @@ extension SettingsReader {
 
     /// Converts a text, or reports what was expected. The text `none` gives nil without an error.
     func parse<Value>(
-        _ reader: YAMLReader, _ expected: String, unless none: String? = nil,
-        _ convert: (String) -> Value?
+        _ reader: YAMLReader, _ expected: String, unless none: String? = nil, _ convert: (String) -> Value?
     ) -> Value? {
         guard let text = reader.string(expected: expected), text != none else { return nil }
         let value = convert(text)

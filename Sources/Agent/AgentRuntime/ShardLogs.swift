@@ -46,9 +46,7 @@ final class ShardLogs {
         notes.set(.logs, errors.sorted { $0.key < $1.key }.map { .unreadableLogs($0, error: $1) })
     }
 
-    func read(
-        _ name: String, lastLines: Int, from: UInt64?, completion: @escaping (PeerAnswer) -> Void
-    ) {
+    func read(_ name: String, lastLines: Int, from: UInt64?, completion: @escaping (PeerAnswer) -> Void) {
         if name == driver.machine.configuration.local.agentLogName {
             let piece = AgentLog.recent.withLock { $0.piece(lastLines: lastLines, from: from) }
             return completion(.log(text: piece.text, next: piece.next))

@@ -26,8 +26,7 @@ final class ShardRunner {
     private let notes: AgentNotes
     private let queue: FileQueue
     private let log = AgentLog()
-    private lazy var stacks = StackDumper(
-        driver.loop, path: getenv("PATH").map { String(cString: $0) } ?? "")
+    private lazy var stacks = StackDumper(driver.loop, path: getenv("PATH").map { String(cString: $0) } ?? "")
     /// Nil before ``adoptAll``.
     private var host: ShardHost?
     /// Shards from an earlier run whose state is still unknown, and what happens when none is left.
@@ -53,9 +52,7 @@ final class ShardRunner {
 
     /// Adopts the shards of an earlier run. If there are any, `onAllKnown` is called when all their states are known.
     /// - Returns: their number.
-    func adoptAll(
-        launcher: [String], endsWithInput: Bool, onAllKnown: @escaping () -> Void
-    ) throws(UVError) -> Int {
+    func adoptAll(launcher: [String], endsWithInput: Bool, onAllKnown: @escaping () -> Void) throws(UVError) -> Int {
         let host = try ShardHost(
             driver.loop, stateDirectory: configuration.stateDirectory, launcher: launcher,
             grace: driver.machine.policy.timing.stopGrace, endsWithInput: endsWithInput
@@ -78,8 +75,7 @@ final class ShardRunner {
 
     /// `base` is the whole environment, or nil if the shard inherits the agent's.
     func launch(
-        _ shard: ShardID, _ spec: LaunchSpec, _ engine: EngineKind, base: [NamedValue]?,
-        compileCache: String?
+        _ shard: ShardID, _ spec: LaunchSpec, _ engine: EngineKind, base: [NamedValue]?, compileCache: String?
     ) {
         host?.grace = driver.machine.policy.timing.stopGrace
         host?.launch(
@@ -126,8 +122,8 @@ final class ShardRunner {
             needsTuning = true
             runs(shard, processID, .adopted(processID: processID))
         case .lingers(let processIDs):
-            // The shard does not count as ended, because its processes may hold dies and ports. But its group learns
-            // of the failure now.
+            // The shard does not count as ended, because its processes may hold dies and ports. But its group learns of
+            // the failure now.
             driver.give(.shard(shard, .lingers(processIDs: processIDs)))
             noteLingering(shard, processIDs)
         case .schedulers(let finding): driver.give(.shard(shard, .schedulers(finding)))
@@ -165,9 +161,7 @@ final class ShardRunner {
     }
 
     /// Reports the work of an engine that has served.
-    private func watchWork(
-        of shard: ShardID, below root: Int32, _ known: ServingWork, after time: Duration
-    ) {
+    private func watchWork(of shard: ShardID, below root: Int32, _ known: ServingWork, after time: Duration) {
         guard shard.group.role?.isEngine == true else { return }
         workTimers[shard] = driver.loop.after(time) { [weak self] in
             self?.queue.compute({ ServingWork.observe(root) }) { observation in
@@ -195,9 +189,7 @@ final class ShardRunner {
 
     private func noteLingering(_ shard: ShardID, _ processIDs: [Int32]?) {
         lingering[shard] = processIDs
-        notes.set(
-            .processes, lingering.sorted { $0.key < $1.key }.map { .unkillable($0, processIDs: $1) }
-        )
+        notes.set(.processes, lingering.sorted { $0.key < $1.key }.map { .unkillable($0, processIDs: $1) })
     }
 
     // MARK: - Shards without a record

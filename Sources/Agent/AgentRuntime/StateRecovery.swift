@@ -33,9 +33,7 @@ public final class StateRecovery {
 
     /// Opens the state directory. No agent may be using it.
     /// - Throws: ``AgentError`` if the directory cannot be used or is empty.
-    public init(
-        _ loop: Loop, _ configuration: AgentConfiguration, host: HostFacts
-    ) throws(AgentError) {
+    public init(_ loop: Loop, _ configuration: AgentConfiguration, host: HostFacts) throws(AgentError) {
         self.loop = loop
         do {
             own = try configuration.findOwnNode(on: host).node
@@ -66,8 +64,7 @@ public final class StateRecovery {
     /// Writes the recovery.
     /// - Throws: ``AgentError`` if the disk refuses the write. Nothing changes then.
     public func perform() throws(AgentError) {
-        let requester = Requester(
-            name: requesterName(user: getuid(), process: getpid()), node: node)
+        let requester = Requester(name: requesterName(user: getuid(), process: getpid()), node: node)
         let replica = Replica(on: state)
         var next = replica.state
         // If the roster is agreed already, this has no effect.
@@ -98,8 +95,7 @@ extension DurableState {
             if let snapshot { _ = try StateStore(decoding: snapshot.state) }
         } catch {
             throw .damaged(
-                path: path, offset: 0,
-                reason: "its snapshot is invalid, or is of a newer version (\(error))")
+                path: path, offset: 0, reason: "its snapshot is invalid, or is of a newer version (\(error))")
         }
     }
 }

@@ -11,14 +11,12 @@ func readTrustedFile(_ path: String) throws(FileReadError) -> ConfigurationFile 
     let parts = path.split(separator: "/")
     let start = path.hasPrefix("/") ? "/" : "./"
     let steps = (0...parts.count).map { start + parts.prefix($0).joined(separator: "/") }
-    guard let open = steps.reversed().flatMap(withDirectories).first(where: isWritableByOthers)
-    else {
+    guard let open = steps.reversed().flatMap(withDirectories).first(where: isWritableByOthers) else {
         return file
     }
     throw FileReadError(
         path: path,
-        reason: "other users can write \(open), and so choose what the agent runs; "
-            + "run: chmod go-w \(open)",
+        reason: "other users can write \(open), and so choose what the agent runs; " + "run: chmod go-w \(open)",
         kind: .unprotected)
 }
 

@@ -75,8 +75,7 @@ public struct AccessPolicy: Sendable {
             return Caller(role: role, remedy: remedy).limited(forBrowser: headers)
         }
         var caller = Caller(
-            role: token.role, identity: .token(token.name),
-            remedy: "use a token with that role, or the control socket")
+            role: token.role, identity: .token(token.name), remedy: "use a token with that role, or the control socket")
         if token.role == .change, !isLocal {
             caller.role = .monitor
             caller.remedy =
@@ -157,8 +156,7 @@ private func name(of user: UInt32) -> String {
     let entries = ((try? Files.text("/etc/passwd")) ?? "").split(separator: "\n").lazy.map {
         $0.split(separator: ":", omittingEmptySubsequences: false)
     }
-    return entries.first { $0.count > 2 && UInt32($0[2]) == user }.map { String($0[0]) }
-        ?? "\(user)"
+    return entries.first { $0.count > 2 && UInt32($0[2]) == user }.map { String($0[0]) } ?? "\(user)"
 }
 
 /// The value of the header `Authorization`. A browser sends the token as the password of the scheme Basic.

@@ -25,16 +25,14 @@ extension ControlServer {
         let since = exchange["since"]
         let time = since.flatMap { WallTime(text: $0) }
         if let since, time == nil {
-            throw Rejection(
-                .badRequest, "since=\(since) is no time", "write it as 2026-11-24T19:05:28.000Z")
+            throw Rejection(.badRequest, "since=\(since) is no time", "write it as 2026-11-24T19:05:28.000Z")
         }
         let text = exchange["lines"] ?? "50"
         guard let lines = Int(text), (0...100_000).contains(lines) else {
             throw Rejection(.badRequest, "lines=\(text) is no number of lines")
         }
         let question = LogQuestion(
-            name: name, lines: lines, since: time, follows: exchange["follow"] == "1",
-            exchange: exchange)
+            name: name, lines: lines, since: time, follows: exchange["follow"] == "1", exchange: exchange)
         let ranks = source.state.shownGroup(GroupName(name))?.ranks ?? []
         if ranks.count > 1 {
             try groupLog(question, ranks)
@@ -58,8 +56,7 @@ extension ControlServer {
         guard newest != nil || !source.state.plansShard(shard) else {
             return try neverStarted(question)
         }
-        let request = OperatorRequest.log(
-            shard: newest ?? shard, lastLines: question.lines, from: nil)
+        let request = OperatorRequest.log(shard: newest ?? shard, lastLines: question.lines, from: nil)
         operate(request, for: question.exchange) { [self] answer in
             switch answer {
             case .log(let text, let next):
@@ -68,9 +65,7 @@ extension ControlServer {
             case .refused(let refusal) where refusal.kind == .notFound && follows && newest != nil:
                 try neverStarted(question)
             case .refused(let refusal) where refusal.kind == .timedOut:
-                throw Rejection(
-                    .gatewayTimeout, refusal.text,
-                    "`glm-agent members` shows who is there; then try again")
+                throw Rejection(.gatewayTimeout, refusal.text, "`glm-agent members` shows who is there; then try again")
             default: throw Rejection(answer, isNameKnown: source.state.nodeOfShard(shard) != nil)
             }
         }

@@ -51,8 +51,7 @@ extension ControlServer {
     func notify(_ exchange: Exchange) throws {
         guard !source.webhooks.isEmpty else {
             throw Rejection(
-                .notFound, "this agent has no webhook",
-                "add `notify` to agent.yaml, and restart the agents")
+                .notFound, "this agent has no webhook", "add `notify` to agent.yaml, and restart the agents")
         }
         source.testWebhooks { exchange.answer(NotifyAnswer(webhooks: $0)) }
     }

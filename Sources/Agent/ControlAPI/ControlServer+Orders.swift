@@ -10,7 +10,8 @@ import WireProtocol
 import YAML
 
 extension ControlServer {
-    /// An order that may not interrupt the service is previewed first. If the cluster changes meanwhile, the rollout waits.
+    /// An order that may not interrupt the service is previewed first. If the cluster changes meanwhile, the rollout
+    /// waits.
     func order(_ exchange: Exchange) throws {
         let body: OrderBody = try exchange.body()
         let (isDryRun, mayInterrupt) = (body.dryRun == true, body.interrupt == true)
@@ -23,8 +24,7 @@ extension ControlServer {
         guard isDryRun || actions.count > 1 || !mayInterrupt && !isHarmless else {
             return propose()
         }
-        let request = OperatorRequest.preview(
-            try body.actions(exchange.command, mayInterrupt: true))
+        let request = OperatorRequest.preview(try body.actions(exchange.command, mayInterrupt: true))
         operate(request, for: exchange) { answer in
             guard case .document(let document) = answer else { throw Rejection(answer) }
             let preview = try document.value(as: Preview.self)
@@ -43,8 +43,7 @@ extension ControlServer {
         let help = "`glm-agent members join-token --help` explains the arguments"
         guard body.node.isSafeName else {
             throw Rejection(
-                .badRequest,
-                "\"node\" must be a name of letters, digits, dots, hyphens and underscores", help)
+                .badRequest, "\"node\" must be a name of letters, digits, dots, hyphens and underscores", help)
         }
         let node = NodeID(body.node)
         let order: MembersOrder
@@ -71,22 +70,19 @@ extension ControlServer {
 
     private func configuredNode(_ body: MembersBody, _ help: String) throws -> ConfiguredNode {
         guard let text = body.address else {
-            throw Rejection(
-                .badRequest, "\(body.node) is a new node, so its address is needed", help)
+            throw Rejection(.badRequest, "\(body.node) is a new node, so its address is needed", help)
         }
         guard let address = try? Endpoint(host: text, port: 1).canonical().host else {
             throw Rejection(
                 .badRequest,
-                "\"\(text)\" is no IPv4 or IPv6 address; engines are started with addresses, "
-                    + "not names", help)
+                "\"\(text)\" is no IPv4 or IPv6 address; engines are started with addresses, " + "not names", help)
         }
         return ConfiguredNode(node: NodeID(body.node), address: address, superPod: body.superPod)
     }
 
     /// Gives the orders one after the other. `told` has the texts of those that are agreed.
     private func give(
-        _ orders: [OperatorRequest], group: String?, node: String?, _ exchange: Exchange,
-        told: [String] = []
+        _ orders: [OperatorRequest], group: String?, node: String?, _ exchange: Exchange, told: [String] = []
     ) {
         let generation = group.map { source.state.record(of: GroupName($0)).generation.value }
         let order = orders[told.count]
@@ -105,9 +101,7 @@ extension ControlServer {
     }
 
     /// Records an order as an event, then executes it. Only an order without a Raft command of its own needs this.
-    private func record(
-        _ order: RecordedOrder, _ exchange: Exchange, then execute: @escaping () -> Void
-    ) {
+    private func record(_ order: RecordedOrder, _ exchange: Exchange, then execute: @escaping () -> Void) {
         operate(.propose(.record(order)), for: exchange) { answer in
             guard case .accepted = answer else { throw Rejection(answer) }
             execute()
@@ -137,9 +131,7 @@ extension ControlServer {
         }
     }
 
-    private func inject(
-        _ fault: InjectedFault, on node: NodeID, _ body: DrillBody, _ exchange: Exchange
-    ) {
+    private func inject(_ fault: InjectedFault, on node: NodeID, _ body: DrillBody, _ exchange: Exchange) {
         operate(.examine(node, .inject(fault)), for: exchange) { [self] answer in
             guard case .document(let document) = answer else {
                 throw Rejection(answer, isNameKnown: true)
@@ -211,8 +203,7 @@ extension OperatorRequest {
 extension OrderBody {
     /// The orders of a request. There is at least one.
     fileprivate func actions(_ order: String, mayInterrupt: Bool) throws -> [Order] {
-        let strategy = Strategy(
-            isAtOnce: atOnce == true, mayBorrow: noBorrow != true, mayInterrupt: mayInterrupt)
+        let strategy = Strategy(isAtOnce: atOnce == true, mayBorrow: noBorrow != true, mayInterrupt: mayInterrupt)
         let group = group.map { GroupName($0) }
         let nodes = (nodes ?? node.map { [$0] } ?? []).uniqued.map { NodeID($0) }
         switch (order, group) {
@@ -265,8 +256,7 @@ extension OrderBody {
                     throw Rejection(.badRequest, unknown("role", element.name, known: known), help)
                 }
                 guard RoleCount.range.contains(element.value) else {
-                    throw Rejection(
-                        .badRequest, "a role has 1 to \(RoleCount.range.upperBound) groups", help)
+                    throw Rejection(.badRequest, "a role has 1 to \(RoleCount.range.upperBound) groups", help)
                 }
                 return RoleCount(role, groups: element.value)
             }

@@ -38,8 +38,7 @@ extension ControlServer {
         guard failsOnlyTests || status.serving ?? !status.groups.isEmpty else {
             let reason = exchange.caller.role >= .view ? status.reasons.first : nil
             throw Rejection(
-                .serviceUnavailable, reason ?? "the cluster does not serve",
-                "`glm-agent why` explains the problems")
+                .serviceUnavailable, reason ?? "the cluster does not serve", "`glm-agent why` explains the problems")
         }
         health(exchange)
     }

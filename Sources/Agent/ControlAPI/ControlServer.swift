@@ -36,8 +36,7 @@ public final class ControlServer {
     /// Starts to listen.
     /// - Throws: an error that names the address and says why it cannot be used.
     public init(
-        _ loop: Loop, listen address: HTTPListenAddress, source: any ControlSource,
-        access: AccessPolicy
+        _ loop: Loop, listen address: HTTPListenAddress, source: any ControlSource, access: AccessPolicy
     ) throws(UVError) {
         self.loop = loop
         self.source = source
@@ -47,8 +46,7 @@ public final class ControlServer {
         server = try HTTPServer(loop, listen: address, limits: limits) {
             [weak self] request, responder in
             let exchange = Exchange(
-                request: request, responder: responder,
-                caller: access.caller(request.peer, request.headers))
+                request: request, responder: responder, caller: access.caller(request.peer, request.headers))
             self?.inTurn(exchange) { try self?.route(exchange) }
         }
     }
@@ -147,8 +145,7 @@ public final class ControlServer {
             let paths = (questions.map(\.key) + orders.map(\.key)).uniqued
             throw paths.contains(path)
                 ? Rejection(.methodNotAllowed, "\(path) has no \(method.rawValue)")
-                : Rejection(
-                    .notFound, "no \(path) here", "there are \(paths.joined(separator: ", "))")
+                : Rejection(.notFound, "no \(path) here", "there are \(paths.joined(separator: ", "))")
         }
         try exchange.caller.require(question.value.role)
         // A load balancer may send any name with its probes, and their answers tell nothing.
@@ -171,8 +168,8 @@ public final class ControlServer {
         { exchange in self.operate(.refresh, for: exchange) { _ in try handler(exchange) } }
     }
 
-    /// Asks the node machine, and continues with its answer unless the client has left meanwhile. During an election
-    /// it asks again.
+    /// Asks the node machine, and continues with its answer unless the client has left meanwhile. During an election it
+    /// asks again.
     func operate(
         _ request: OperatorRequest, for exchange: Exchange, until deadline: Instant? = nil,
         then step: @escaping (PeerAnswer) throws -> Void
@@ -199,8 +196,7 @@ public final class ControlServer {
         let revoked = source.state.roster.departures.filter(\.credential.isRevoked)
         exchange.answer(
             ProblemsAnswer(
-                source.status(for: exchange.role), distrust: source.distrust,
-                revoked: revoked.map(\.node.node)))
+                source.status(for: exchange.role), distrust: source.distrust, revoked: revoked.map(\.node.node)))
     }
 
     private func restarts(_ exchange: Exchange) {
@@ -210,16 +206,14 @@ public final class ControlServer {
     private func metrics(_ exchange: Exchange) {
         let (status, state) = (source.status(for: exchange.role), source.state(for: exchange.role))
         let body = Array(Metrics(status, state, source.webhooks).text.utf8)
-        exchange.responder.respond(
-            HTTPResponse(.ok, headers: ["Content-Type": Metrics.contentType], body: body))
+        exchange.responder.respond(HTTPResponse(.ok, headers: ["Content-Type": Metrics.contentType], body: body))
     }
 
     private func members(_ exchange: Exchange) {
         let status = source.status(for: exchange.role)
         var answer = MembersAnswer(members: status.members, leader: status.leader)
         for (node, credential) in source.state.roster.credentials.sorted(by: { $0.key < $1.key }) {
-            guard let token = credential.token, !token.isUsed, loop.wallTime < token.expires
-            else { continue }
+            guard let token = credential.token, !token.isUsed, loop.wallTime < token.expires else { continue }
             answer.joinTokens.append(.init(node: node, expires: token.expires))
         }
         exchange.answer(answer)
@@ -250,9 +244,7 @@ public final class ControlServer {
         let status = source.status(for: exchange.role)
         guard let found = status.allGroups.first(where: { $0.name == group }) else {
             let known = (source.state.plan?.names ?? []).map(\.name)
-            throw Rejection(
-                .notFound, unknown("group", group, known: known), Advice.groups, isUnknownName: true
-            )
+            throw Rejection(.notFound, unknown("group", group, known: known), Advice.groups, isUnknownName: true)
         }
         var answer = WhyAnswer(found, status)
         answer.starts = source.starts(of: GroupName(group))
@@ -268,9 +260,7 @@ public final class ControlServer {
     private func deployment(_ exchange: Exchange) throws {
         let state = source.state
         guard state.revision > 0 else {
-            throw Rejection(
-                .notFound, "no deployment is agreed on yet",
-                "`glm-agent status` shows what it waits for")
+            throw Rejection(.notFound, "no deployment is agreed on yet", "`glm-agent status` shows what it waits for")
         }
         let asked = try exchange["before"] == "true" ? "\(revisionBefore())" : exchange["revision"]
         let wanted = exchange["wanted"] == "true" ? state.wantedRevision?.number : nil
@@ -299,8 +289,7 @@ public final class ControlServer {
             if case .fallback = $0.author { false } else { $0.number < wanted.number }
         }.map(\.number)
         // While a rollout runs or has stopped, some generations still run the last good deployment.
-        return state.running.map(\.revision).filter(earlier.contains).max() ?? earlier.last
-            ?? wanted.number
+        return state.running.map(\.revision).filter(earlier.contains).max() ?? earlier.last ?? wanted.number
     }
 
     private func events(_ exchange: Exchange) throws {

@@ -43,13 +43,11 @@ public protocol ControlSource: AnyObject {
     func clockAhead(of node: NodeID) -> Duration?
     /// Sends the request to the node machine. `completion` is called exactly once, later. `name` is the user or token
     /// that gave an order.
-    func operate(
-        _ request: OperatorRequest, by name: String?, completion: @escaping (PeerAnswer) -> Void)
+    func operate(_ request: OperatorRequest, by name: String?, completion: @escaping (PeerAnswer) -> Void)
     /// Examines every node. `onProgress` is called during the examination. `completion` is called once, after some
     /// seconds.
     func diagnose(
-        _ options: DoctorOptions, onProgress: @escaping (String) -> Void,
-        completion: @escaping (DoctorReport) -> Void)
+        _ options: DoctorOptions, onProgress: @escaping (String) -> Void, completion: @escaping (DoctorReport) -> Void)
 }
 
 extension ControlSource {
@@ -59,10 +57,7 @@ extension ControlSource {
 }
 
 extension PlanAnswer {
-    init(
-        _ state: ReplicatedState, notes: [String], explanation: PlanExplanation?,
-        members: [ClusterStatus.Member]
-    ) {
+    init(_ state: ReplicatedState, notes: [String], explanation: PlanExplanation?, members: [ClusterStatus.Member]) {
         let engines = state.plan?.groups.filter { $0.role.isEngine } ?? []
         let held = Set(engines.flatMap(\.ranks).map(\.node.name))
         let free = members.filter {

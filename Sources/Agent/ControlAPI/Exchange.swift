@@ -14,16 +14,13 @@ struct Rejection: Error {
     var preview: Preview?
 
     /// `isUnknownName` is true if the cluster does not know the requested name. This is the user's mistake.
-    init(
-        _ status: HTTPStatus, _ error: String, _ whatToDo: String? = nil,
-        isUnknownName: Bool = false
-    ) {
+    init(_ status: HTTPStatus, _ error: String, _ whatToDo: String? = nil, isUnknownName: Bool = false) {
         self.status = status
         answer = RefusalAnswer(error: error, whatToDo: whatToDo, unknownName: isUnknownName)
     }
 
-    /// The rejection for a node's refusal, or for an answer of the wrong kind. `isNameKnown` is true if
-    /// `notFound` cannot mean that the request has a wrong name.
+    /// The rejection for a node's refusal, or for an answer of the wrong kind. `isNameKnown` is true if `notFound`
+    /// cannot mean that the request has a wrong name.
     init(_ answer: PeerAnswer, isNameKnown: Bool = false) {
         guard case .refused(let refusal) = answer else {
             self.init(.internalServerError, "the answer of the node does not match the request")
@@ -72,16 +69,13 @@ struct Exchange {
         do {
             try step()
         } catch {
-            reject(
-                error as? Rejection
-                    ?? Rejection(.internalServerError, "the answer cannot be read: \(error)"))
+            reject(error as? Rejection ?? Rejection(.internalServerError, "the answer cannot be read: \(error)"))
         }
     }
 
     func reject(_ rejection: Rejection) {
         let parts = [rejection.answer.json, rejection.preview.map(PreviewAnswer.init)?.json]
-        let response = HTTPResponse.json(
-            .object(parts.flatMap { $0?.objectValue ?? [] }), status: rejection.status)
+        let response = HTTPResponse.json(.object(parts.flatMap { $0?.objectValue ?? [] }), status: rejection.status)
         var headers = response.headers
         // This header makes a browser ask for the token.
         if rejection.status == .unauthorized {

@@ -70,8 +70,7 @@ final class LogStream {
             let current = ranks[index].shard ?? ""
             source.operate(.log(shard: current, lastLines: 0, from: ranks[index].next), by: nil) {
                 answer in
-                self.take(
-                    answer, of: index, successor: newest[index] == current ? nil : newest[index])
+                self.take(answer, of: index, successor: newest[index] == current ? nil : newest[index])
             }
         }
     }
@@ -102,8 +101,7 @@ final class LogStream {
         let text = ranks.merge(texts)
         if !text.isEmpty { stream.write(text) }
         if let removedGroup, texts.allSatisfy(\.isEmpty) {
-            stream.write(
-                "glm-agent: the log ends here: the deployment no longer has \(removedGroup)\n")
+            stream.write("glm-agent: the log ends here: the deployment no longer has \(removedGroup)\n")
         } else if !ranks.allSatisfy(\.hasEnded) {
             return wait()
         }

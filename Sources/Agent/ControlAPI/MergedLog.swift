@@ -49,9 +49,7 @@ extension [FollowedRank] {
     ///   - since: the time before which lines are left out.
     ///   - limit: the number of last lines to return. Nil returns all lines.
     /// - Returns: all lines by time, each with its rank. The text of a single rank is returned unchanged.
-    mutating func merge(
-        _ texts: [String], since: WallTime? = nil, limit: Int? = nil
-    ) -> String {
+    mutating func merge(_ texts: [String], since: WallTime? = nil, limit: Int? = nil) -> String {
         if count == 1, since == nil { return texts[0] }
         let earliest = since.map { $0.millisecondsSinceEpoch * 1000 } ?? .min
         var lines: [(time: Int64, text: String)] = []

@@ -1,5 +1,5 @@
-// `GET /metrics`: the status as numbers in the text format of Prometheus, which `promtool` checks. Every label
-// value is a name from the configuration or one of a fixed set of words, so the deployment limits the number of lines.
+// `GET /metrics`: the status as numbers in the text format of Prometheus, which `promtool` checks. Every label value is
+// a name from the configuration or one of a fixed set of words, so the deployment limits the number of lines.
 // Protocols/control.md lists the metric families.
 
 import Ascend
@@ -35,9 +35,7 @@ struct Metrics {
         if let serving = status.serving {
             gauge("serving", "Whether a request is answered.", serving)
         }
-        gauge(
-            "unverified", "Whether nothing shows that the answers are right.",
-            status.unverified != nil)
+        gauge("unverified", "Whether nothing shows that the answers are right.", status.unverified != nil)
         gauge("wanted", "Whether the deployment should run.", status.wanted == .running)
         gauge("paused", "Whether an operator has paused the repairs.", status.pause != nil)
         gauge("is_leader", "Whether this agent leads.", status.leader == status.node)
@@ -68,8 +66,7 @@ struct Metrics {
                 Double(time.millisecondsSinceEpoch) / 1000)
         }
         if let count = service.failedRequests {
-            gauge(
-                "failed_requests", "The requests that have failed or were aborted.", Double(count))
+            gauge("failed_requests", "The requests that have failed or were aborted.", Double(count))
         }
     }
 
@@ -87,8 +84,7 @@ struct Metrics {
                 Sample("", [("member", $0.node), ("cordoned", "\($0.cordon != nil)")], 1)
             }
         }
-        family("member_impaired", "gauge", "A useless spare, or a node with a serious chip fault.")
-        {
+        family("member_impaired", "gauge", "A useless spare, or a node with a serious chip fault.") {
             status.members.flatMap { member in
                 member.taints.filter { [.unfit, .fault].contains($0.cause) }.map {
                     Sample(
@@ -102,9 +98,7 @@ struct Metrics {
         }
         let own = status.members.first { $0.node == status.node }?.inventory
         if let own, own.dieCount != nil {
-            gauge(
-                "unhealthy_dies", "The unhealthy dies of this node.",
-                Double(own.unhealthyDies.count))
+            gauge("unhealthy_dies", "The unhealthy dies of this node.", Double(own.unhealthyDies.count))
         }
     }
 
@@ -166,10 +160,7 @@ struct Metrics {
             ("tokens_per_second", "Generated tokens.", total.tokensPerSecond),
             ("time_to_first_token_seconds", "The recent mean.", total.timeToFirstTokenSeconds),
             ("time_per_token_seconds", "The recent mean.", total.timePerTokenSeconds),
-            (
-                "target_time_to_first_token_seconds", "As published.",
-                targets.timeToFirstTokenSeconds
-            ),
+            ("target_time_to_first_token_seconds", "As published.", targets.timeToFirstTokenSeconds),
             ("target_time_per_token_seconds", "As published.", targets.timePerTokenSeconds),
         ]
         for case (let name, let help, let value?) in figures { gauge(name, help, value) }
@@ -231,9 +222,7 @@ struct Metrics {
         }
     }
 
-    private mutating func family(
-        _ name: String, _ type: String, _ help: String, _ samples: () -> [Sample]
-    ) {
+    private mutating func family(_ name: String, _ type: String, _ help: String, _ samples: () -> [Sample]) {
         let full = "glm_agent_\(name)"
         text += "# TYPE \(full) \(type)\n# HELP \(full) \(help)\n"
         for sample in samples() {
@@ -249,7 +238,6 @@ struct Metrics {
     }
 
     private func escaped(_ label: String) -> String {
-        label.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"").replacing(
-            "\n", with: "\\n")
+        label.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"").replacing("\n", with: "\\n")
     }
 }

@@ -29,15 +29,12 @@ public struct ProblemsAnswer: Codable, Sendable {
                 ])
         }
         if let pause = status.pause {
-            all.append(
-                Problem(severity: .warning, title: "Repairs are paused", sentences: [pause.text]))
+            all.append(Problem(severity: .warning, title: "Repairs are paused", sentences: [pause.text]))
         }
         if let maintenance = status.maintenance {
             let title = "A maintenance \(maintenance.isRunning ? "runs" : "is unfinished")"
             all.append(
-                Problem(
-                    severity: .warning, nodes: maintenance.drained, title: title,
-                    sentences: [maintenance.text]))
+                Problem(severity: .warning, nodes: maintenance.drained, title: title, sentences: [maintenance.text]))
         }
         all += Problem.ofCluster(status)
         let lacksEngine = status.groups.contains { $0.availability.serving == false }
@@ -56,13 +53,15 @@ public struct ProblemsAnswer: Codable, Sendable {
             if group.tests == .failing {
                 problem.sentences += [
                     "No test has ever been answered, so the tests restart nothing.",
-                    "What to do: run `glm-agent doctor`, and check the network between the groups. `glm-agent logs \(group.name)/0` shows the log.",
+                    """
+                    What to do: run `glm-agent doctor`, and check the network between the groups. \
+                    `glm-agent logs \(group.name)/0` shows the log.
+                    """,
                 ]
             }
             all.append(problem)
         }
-        all += status.groups.filter { $0.tests != .pending || status.unverified != nil }.compactMap(
-            Problem.ofTests)
+        all += status.groups.filter { $0.tests != .pending || status.unverified != nil }.compactMap(Problem.ofTests)
         all += Problem.ofAgents(status.members) + status.members.compactMap(Problem.ofTaints)
         all += Problem.ofDies(status.members.filter { Problem.ofTaints($0) == nil })
         all += Problem.ofNotes(status.notes)
@@ -73,8 +72,7 @@ public struct ProblemsAnswer: Codable, Sendable {
 extension ClusterStatus {
     /// Whether a fallback still serves, while the wanted deployment is in force again.
     fileprivate var isEndingFallback: Bool {
-        service.cause == .fallback && takesRequests && fallback == nil
-            && rollout?.isHalted == false
+        service.cause == .fallback && takesRequests && fallback == nil && rollout?.isHalted == false
     }
 }
 
@@ -103,9 +101,7 @@ extension Problem {
             .backoff: "is down until its next launch",
         ]
         let phrase = phrases[answer.state] ?? "is \(answer.state)"
-        self.init(
-            severity: .warning, group: answer.group, title: "\(answer.group) \(phrase)",
-            sentences: current)
+        self.init(severity: .warning, group: answer.group, title: "\(answer.group) \(phrase)", sentences: current)
         switch (answer.state, answer.presentFailure) {
         case (.ready, let failure?) where failure.suspicion != nil && failure.restartRule != nil:
             title = "\(answer.group) has crashed, and serves again"
@@ -137,8 +133,7 @@ extension Problem {
         if !status.quorum.ok { return problem(.error, "\(status.node) has no leader") }
         if status.wanted == .stopped { return problem(.warning, "The deployment is stopped") }
         if status.isEndingFallback {
-            let text =
-                "The wanted deployment loads. The fallback serves until its nodes are needed."
+            let text = "The wanted deployment loads. The fallback serves until its nodes are needed."
             return [Problem(severity: .warning, title: "The fallback ends", sentences: [text])]
         }
         if status.service.cause == .fallback, status.maintenance == nil {
@@ -147,9 +142,7 @@ extension Problem {
                 ? "What to do: run `glm-agent status`, which says what the return waits for."
                 : "The wanted deployment returns by itself. `glm-agent status` says when."
             return [
-                Problem(
-                    severity: .warning, title: "The fallback runs",
-                    sentences: [status.service.summary, remedy])
+                Problem(severity: .warning, title: "The fallback runs", sentences: [status.service.summary, remedy])
             ]
         }
         return status.groups.isEmpty ? problem(.warning, "No group is planned") : []
@@ -160,7 +153,10 @@ extension Problem {
             return Problem(
                 severity: .warning, group: group.name, title: delay.text(of: [group.name]),
                 sentences: [
-                    "The engine may still work. It restarts if it gives no token for one load, and for at least five minutes."
+                    """
+                    The engine may still work. \
+                    It restarts if it gives no token for one load, and for at least five minutes.
+                    """
                 ])
         }
         guard let why = group.unverified else { return nil }
@@ -206,8 +202,7 @@ extension Problem {
         return Problem(
             severity: isFault ? .error : .warning, nodes: [member.node],
             dies: (member.inventory?.unhealthyDies ?? []).map(\.value),
-            title: isFault
-                ? "\(member.node) has a serious chip fault" : "The spare \(member.node) is useless",
+            title: isFault ? "\(member.node) has a serious chip fault" : "The spare \(member.node) is useless",
             sentences: [
                 "The node is avoided, because \(taint.why)" + (taint.why.hasSuffix(".") ? "" : "."),
                 "What to do: run `glm-agent doctor`, which shows the remedy. The taint ends with the finding.",

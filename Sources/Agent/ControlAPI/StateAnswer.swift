@@ -1,5 +1,5 @@
-// `GET /v1/state`: the replicated state in the encoding of a snapshot. With it, a command can try many orders on a copy,
-// and the agent stays free for its work.
+// `GET /v1/state`: the replicated state in the encoding of a snapshot. With it, a command can try many orders on a
+// copy, and the agent stays free for its work.
 
 public import Base
 import CBOR

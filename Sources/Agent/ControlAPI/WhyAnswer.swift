@@ -39,8 +39,7 @@ extension WhyAnswer {
     /// restart. A failure is outdated if the group has served steadily since or has ended for another reason.
     public var presentFailure: ClusterStatus.Failure? {
         guard let failed = lastFailure?.generation else { return nil }
-        let hasEndedSince =
-            generation > failed + 1 || lastRestart?.endedGeneration.value ?? 0 > failed
+        let hasEndedSince = generation > failed + 1 || lastRestart?.endedGeneration.value ?? 0 > failed
         let counts = lastFailure?.restartRule != nil
         let isPresent =
             switch state {
@@ -55,8 +54,7 @@ extension WhyAnswer {
 
     /// Whether the generation after the last failure has a problem of its own.
     public var hasNewProblem: Bool {
-        [.waiting, .degraded, .down].contains(state)
-            || (state == .ready && !(why.isEmpty && ranks.isEmpty))
+        [.waiting, .degraded, .down].contains(state) || (state == .ready && !(why.isEmpty && ranks.isEmpty))
     }
 
     /// The state of the group, and what it waits for.
@@ -75,9 +73,7 @@ extension WhyAnswer {
 
     /// What failed first and where, the evidence, why, what to do, and the restart rule. `emphasized` marks the title
     /// of the failure.
-    public func sentences(
-        of failure: ClusterStatus.Failure, emphasized: (String) -> String = { $0 }
-    ) -> [String] {
+    public func sentences(of failure: ClusterStatus.Failure, emphasized: (String) -> String = { $0 }) -> [String] {
         let wait = state == .failed ? " The group waits for `glm-agent restart \(group)`." : ""
         let (what, why, remedy) = failure.sentences(emphasized: emphasized)
         let rule = failure.restartRule.map { ["Restart rule: \($0)"] } ?? []
@@ -90,9 +86,7 @@ extension WhyAnswer {
 }
 
 extension ClusterStatus.Failure {
-    public func sentences(emphasized: (String) -> String = { $0 })
-        -> (what: String, why: String, remedy: String)
-    {
+    public func sentences(emphasized: (String) -> String = { $0 }) -> (what: String, why: String, remedy: String) {
         guard let diagnosis else {
             return (
                 "What failed first: \(why.printable)", "Why: no log names a cause.",
@@ -113,9 +107,7 @@ extension ClusterStatus.Failure {
     /// The lines between what failed and why. If no error explains the end, the last line of the log may.
     public var evidence: [String] {
         guard let diagnosis else { return [] }
-        let isUnexplained =
-            FailureKind.ends.contains(diagnosis.kind)
-            || [.consequence, .hint].contains(diagnosis.role)
+        let isUnexplained = FailureKind.ends.contains(diagnosis.kind) || [.consequence, .hint].contains(diagnosis.role)
         let last = isUnexplained && diagnosis.rank.value == rank ? logTail.last : nil
         guard let last, !([diagnosis.line] + diagnosis.nearby).contains(last) else {
             return diagnosis.evidence
@@ -137,8 +129,7 @@ extension ClusterStatus.Diagnosis {
         lines += nearby.map { "Also logged: \($0)" }
         if !host.isEmpty { lines.append("The host says: " + host.joined(separator: " ")) }
         if role == .witness, reportedByRank == nil {
-            lines.append(
-                "This rank may only have noticed the fault. No log names the rank that has it.")
+            lines.append("This rank may only have noticed the fault. No log names the rank that has it.")
         }
         return lines.map(\.printable)
     }

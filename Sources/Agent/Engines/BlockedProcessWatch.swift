@@ -33,11 +33,9 @@ struct BlockedProcessWatch {
             let isStopped = sample.state == "T" || sample.state == "t"
             guard isStopped || sample.state == "D" else { continue }
             let observation = before[identity]
-            let isSame =
-                observation?.isStopped == isStopped && observation?.ticksUsed == sample.ticksUsed
+            let isSame = observation?.isStopped == isStopped && observation?.ticksUsed == sample.ticksUsed
             observations[identity] = Observation(
-                isStopped: isStopped, ticksUsed: sample.ticksUsed,
-                since: isSame ? observation?.since ?? now : now)
+                isStopped: isStopped, ticksUsed: sample.ticksUsed, since: isSame ? observation?.since ?? now : now)
         }
     }
 

@@ -1,5 +1,5 @@
-// Sends the test requests as SGLang's router does: the same body goes to the prefill and to the decode engine at
-// once, with the bootstrap server of the prefill and a random room.
+// Sends the test requests as SGLang's router does: the same body goes to the prefill and to the decode engine at once,
+// with the bootstrap server of the prefill and a random room.
 
 public import Base
 public import EventLoop
@@ -55,14 +55,10 @@ public final class CanaryClient {
         open = [:]
     }
 
-    /// Makes one call. The completion is called after this function has returned, unless another call about the route comes
-    /// first.
-    public func send(
-        _ call: CanaryCall, to addresses: Addresses, completion: @escaping (CanaryAnswer) -> Void
-    ) {
-        let request =
-            open[call.route].flatMap { $0.number == call.request ? $0 : nil }
-            ?? begin(call, addresses)
+    /// Makes one call. The completion is called after this function has returned, unless another call about the route
+    /// comes first.
+    public func send(_ call: CanaryCall, to addresses: Addresses, completion: @escaping (CanaryAnswer) -> Void) {
+        let request = open[call.route].flatMap { $0.number == call.request ? $0 : nil } ?? begin(call, addresses)
         var answer = CanaryAnswer(to: call)
         let engines = call.route.isEntry ? [] : call.route.engines
         let finish = { [self] in
@@ -105,8 +101,7 @@ public final class CanaryClient {
             request.close()
             if self?.open[route] === request { self?.open[route] = nil }
         }
-        guard request.replies.count < route.engines.count,
-            !request.replies.values.contains(where: \.isError)
+        guard request.replies.count < route.engines.count, !request.replies.values.contains(where: \.isError)
         else { return close() }
         if request.timers.isEmpty { request.timers = [loop.after(Self.lifetime, close)] }
     }
@@ -131,8 +126,7 @@ public final class CanaryClient {
 
     /// The result is nil if nothing could be read. `withOutput` reads the metrics too.
     public func readSigns(
-        of engine: ShardID, _ addresses: Addresses, withOutput: Bool,
-        completion: @escaping (EngineSigns?) -> Void
+        of engine: ShardID, _ addresses: Addresses, withOutput: Bool, completion: @escaping (EngineSigns?) -> Void
     ) {
         let endpoints: [SGLang.Endpoint] = withOutput ? [.queues, .metrics] : [.queues]
         endpoints.gather({ ask($0, of: engine, addresses, completion: $1) }) { results in
@@ -190,12 +184,10 @@ private struct TestRequest: Encodable {
 
     init(_ call: CanaryCall, prefix: String, bootstrap: Endpoint?) {
         let question = TestQuestion.all[call.question]
-        text =
-            call.repetitions.map { prefix + question.prompt(repetitions: $0) } ?? question.prompt()
+        text = call.repetitions.map { prefix + question.prompt(repetitions: $0) } ?? question.prompt()
         (bootstrapHost, bootstrapPort) = (bootstrap?.host, bootstrap?.port)
         bootstrapRoom = bootstrap.map { _ in
-            Int64.random(in: 1..<1 << 52) * Int64(CanaryCall.slotLimit)
-                + Int64(call.slot % CanaryCall.slotLimit)
+            Int64.random(in: 1..<1 << 52) * Int64(CanaryCall.slotLimit) + Int64(call.slot % CanaryCall.slotLimit)
         }
     }
 }

@@ -22,8 +22,7 @@ public final class ContainerInit {
     /// - Returns: the exit code.
     public static func run(_ program: String, _ arguments: [String]) throws -> Int32 {
         let loop = try Loop()
-        let first = ContainerInit(
-            loop, ChildSpecification(executable: program, arguments: arguments))
+        let first = ContainerInit(loop, ChildSpecification(executable: program, arguments: arguments))
         let signals = [
             try SignalWatcher(loop, signal: SIGTERM, onSignal: first.stop),
             try SignalWatcher(loop, signal: SIGINT, onSignal: first.stop),

@@ -69,10 +69,7 @@ public final class EngineProbe {
     }
 
     /// Sends one probe.
-    public func probe(
-        _ question: ProbeQuestion, _ endpoint: Endpoint,
-        completion: @escaping (ProbeResult) -> Void
-    ) {
+    public func probe(_ question: ProbeQuestion, _ endpoint: Endpoint, completion: @escaping (ProbeResult) -> Void) {
         client.get(question.endpoint.paths, of: endpoint) { result in
             completion(Self.answer(result, to: question))
         }
@@ -82,8 +79,7 @@ public final class EngineProbe {
         _ result: Result<HTTPResponse, HTTPClientError>, to question: ProbeQuestion
     ) -> ProbeResult {
         func failure(_ kind: (String) -> ProbeResult, _ text: String) -> ProbeResult {
-            question == .routerWorkers
-                ? .idle(text) : kind(text)
+            question == .routerWorkers ? .idle(text) : kind(text)
         }
         switch result {
         case .success(let response) where response.status == .ok || question == .ping:

@@ -29,16 +29,13 @@ public enum ExecStage {
     }
 
     /// The arguments with which this program runs that step.
-    static func arguments(
-        _ step: Step, shim: Int32, directory: ShardDirectory
-    ) -> [String] {
+    static func arguments(_ step: Step, shim: Int32, directory: ShardDirectory) -> [String] {
         ["shim-exec", step.rawValue, String(shim), directory.path]
     }
 
     /// Becomes the engine. Returns only if that fails.
     public static func run(arguments: [String]) -> Int32 {
-        guard arguments.count == 3, let step = Step(rawValue: arguments[0]),
-            let shim = Int32(arguments[1])
+        guard arguments.count == 3, let step = Step(rawValue: arguments[0]), let shim = Int32(arguments[1])
         else { return 64 }
         let directory = ShardDirectory(path: arguments[2])
         do throws(RecordError) {
@@ -56,9 +53,7 @@ public enum ExecStage {
     }
 
     /// - Returns: why the next step failed.
-    private static func begin(
-        _ launch: ShardLaunch, shim: Int32, directory: ShardDirectory
-    ) -> String {
+    private static func begin(_ launch: ShardLaunch, shim: Int32, directory: ShardDirectory) -> String {
         guard csystem_set_parent_death_signal(SIGKILL) == 0 else {
             return UVError(errno: errno, operation: "set the parent-death signal").description
         }
@@ -75,8 +70,7 @@ public enum ExecStage {
             warn("\(file) cannot be read; the engine starts without it")
         }
         guard !scripts.isEmpty else { return apply(launch) }
-        let next =
-            launch.launcher + arguments(.apply, shim: shim, directory: directory)
+        let next = launch.launcher + arguments(.apply, shim: shim, directory: directory)
         return become(["/bin/bash", "-c", sourcingScript(scripts, then: next)])
     }
 

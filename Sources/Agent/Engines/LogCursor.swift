@@ -31,9 +31,7 @@ struct LogCursor: Hashable, Sendable {
         if inode == current.inode, offset == current.length { return }
         var files = [current]
         while let older = try file(files.count) { files.append(older) }
-        if let inode,
-            let index = files.firstIndex(where: { $0.inode == inode && $0.length >= offset })
-        {
+        if let inode, let index = files.firstIndex(where: { $0.inode == inode && $0.length >= offset }) {
             files.removeSubrange((index + 1)...)
         } else if inode == nil {
             begin(&files)

@@ -25,9 +25,7 @@ public struct LogReader: Sendable {
         return try tail(lines: wanted, of: current, length: current.length())
     }
 
-    private func tail(lines wanted: Int, of current: OpenFile, length: Int) throws(UVError)
-        -> [String]
-    {
+    private func tail(lines wanted: Int, of current: OpenFile, length: Int) throws(UVError) -> [String] {
         var text = try current.read(before: length, upTo: Self.tailLimitBytes)
         for index in 1... {
             // N complete lines need N + 1 newlines. The additional one ends the line before them.
@@ -49,9 +47,7 @@ public struct LogReader: Sendable {
     /// If the log was rotated between two pieces, the rest of the old file comes first.
     /// - Returns: the text, at most ``tailLimitBytes``, and the offset of the next piece.
     /// - Throws: ENOENT if the shard has no log here.
-    public func piece(
-        lastLines: Int, from offset: UInt64?
-    ) throws(UVError) -> (text: String, next: UInt64) {
+    public func piece(lastLines: Int, from offset: UInt64?) throws(UVError) -> (text: String, next: UInt64) {
         let current = try OpenFile(EngineLog.current(in: directory), .read)
         // The file may grow meanwhile. What comes after this length belongs to the next piece.
         let length = try current.length()

@@ -61,8 +61,7 @@ struct LogReading: Sendable {
         if let launch, launch.engine != .rehearsal {
             plog = PlogDirectory(
                 launch.environment, processID: processID,
-                world: .init(
-                    shape: shape, layout: layout, directory: directory, secrets: launch.secrets))
+                world: .init(shape: shape, layout: layout, directory: directory, secrets: launch.secrets))
         }
     }
 
@@ -90,8 +89,7 @@ struct LogReading: Sendable {
         let zone = Loop.zoneSeconds
         do throws(UVError) {
             try next.cursor.readOn { bytes in
-                next.reader.read(
-                    bytes, within: TimeSpan(earliest: checkedAt, latest: Self.now), zone: zone)
+                next.reader.read(bytes, within: TimeSpan(earliest: checkedAt, latest: Self.now), zone: zone)
             }
             next.failures = 0
         } catch {

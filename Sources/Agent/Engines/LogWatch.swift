@@ -35,8 +35,7 @@ public final class LogWatch {
     /// has ended.
     public func follow(_ shard: ShardID, processID: Int32?) {
         guard followed[shard] == nil else { return }
-        let log = FollowedLog(
-            ShardDirectory(state: stateDirectory, shard: shard), processID: processID)
+        let log = FollowedLog(ShardDirectory(state: stateDirectory, shard: shard), processID: processID)
         log.timer = LoopTimer(loop) { [weak self] in self?.poll(shard) }
         followed[shard] = log
         poll(shard)

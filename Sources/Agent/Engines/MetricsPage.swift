@@ -25,8 +25,7 @@ struct MetricsPage: Sendable {
         (metric.names + metric.names.map { $0.replacing(":", with: "_") }).map { text in
             let parts = text.split { "{=\"}".contains($0) }.map { String($0) }
             return Selector(
-                metric: metric, name: Array(parts[0].utf8),
-                label: parts.count == 3 ? (parts[1], parts[2]) : nil)
+                metric: metric, name: Array(parts[0].utf8), label: parts.count == 3 ? (parts[1], parts[2]) : nil)
         }
     }
 
@@ -74,8 +73,7 @@ extension MetricsPage {
     /// sglang_router gives these answers no `error_code`, and sgl-router shows them as `GET`.
     var failedRequests: UInt64 {
         let failed = self[.routerResponses].filter {
-            let isCheck =
-                $0["method"] == "GET" || $0["status_code"] == "503" && $0["error_code"] == ""
+            let isCheck = $0["method"] == "GET" || $0["status_code"] == "503" && $0["error_code"] == ""
             return $0["status_code"]?.first == "5" && !isCheck
         }
         return UInt64(exactly: failed.map(\.value).reduce(0, +)) ?? 0
@@ -136,8 +134,8 @@ extension MetricsPage.Sample {
 }
 
 extension EngineMetrics {
-    /// Adds up the series of a page. Each data parallel rank has its own requests, so these ranks are added. Tensor
-    /// and pipeline ranks repeat the same requests, so only the first of them counts.
+    /// Adds up the series of a page. Each data parallel rank has its own requests, so these ranks are added. Tensor and
+    /// pipeline ranks repeat the same requests, so only the first of them counts.
     init(_ page: MetricsPage) {
         self.init()
         for metric in Self.all {
@@ -167,8 +165,7 @@ extension EngineMetrics {
 extension UnsafeBufferPointer<UInt8> {
     /// The bytes before the first such character, or all bytes.
     fileprivate func before(_ character: Unicode.Scalar) -> Self {
-        guard let start = baseAddress, let found = memchr(start, Int32(character.value), count)
-        else { return self }
+        guard let start = baseAddress, let found = memchr(start, Int32(character.value), count) else { return self }
         return Self(start: start, count: UnsafeRawPointer(found) - UnsafeRawPointer(start))
     }
 

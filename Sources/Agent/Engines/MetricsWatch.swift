@@ -1,4 +1,5 @@
-// Reads the metrics of the engines and routers on this node. Every rank has its own page, with only the schedulers of its node.
+// Reads the metrics of the engines and routers on this node. Every rank has its own page, with only the schedulers of
+// its node.
 
 public import Base
 public import EventLoop
@@ -34,9 +35,7 @@ public final class MetricsWatch {
     /// - Parameters:
     ///   - engines: returns the shards to read, each with the addresses at which its metrics may be.
     ///   - onChange: gets the results for all shards, sorted by shard.
-    public func start(
-        engines: @escaping () -> [ShardID: [Endpoint]], onChange: @escaping ([ShardMetrics]) -> Void
-    ) {
+    public func start(engines: @escaping () -> [ShardID: [Endpoint]], onChange: @escaping ([ShardMetrics]) -> Void) {
         self.onChange = onChange
         timer = loop.every(MetricsWindow.interval) { [weak self] in self?.read(engines()) }
     }
@@ -50,8 +49,7 @@ public final class MetricsWatch {
         for (shard, addresses) in engines {
             let known = watched[shard] ?? Watched()
             watched[shard] = known
-            guard known.reading != .off || shard.group.role == .router,
-                known.window.isDue(at: loop.now)
+            guard known.reading != .off || shard.group.role == .router, known.window.isDue(at: loop.now)
             else { continue }
             let endpoint = addresses[known.misses % addresses.count]
             client.get(SGLang.Endpoint.metrics.paths, of: endpoint) { [weak self] in
@@ -66,9 +64,7 @@ public final class MetricsWatch {
         known.hasNewOutput = false
         switch result {
         case .success(let response) where response.status == .ok && isRouter:
-            (known.reading, known.failures.errors) = (
-                .off, MetricsPage(response.body).failedRequests
-            )
+            (known.reading, known.failures.errors) = (.off, MetricsPage(response.body).failedRequests)
         case _ where isRouter: (known.reading, known.misses) = (nil, known.misses + 1)
         case .success(let response) where response.status == .ok:
             let page = MetricsPage(response.body)

@@ -22,13 +22,12 @@ public final class ModelPrefixes {
         queue = FileQueue(loop)
     }
 
-    /// `directory` has the files of the tokenizer. The prefix is empty if the model has none, or if it cannot be read now.
+    /// `directory` has the files of the tokenizer. The prefix is empty if the model has none, or if it cannot be read
+    /// now.
     public func prefix(in directory: String, completion: @escaping (String) -> Void) {
         if let prefix = known[directory] { return completion(prefix) }
         waiting[directory, default: []].append(completion)
-        timers[directory] =
-            timers[directory]
-            ?? loop.after(Self.timeLimit) { [weak self] in self?.finish(directory) }
+        timers[directory] = timers[directory] ?? loop.after(Self.timeLimit) { [weak self] in self?.finish(directory) }
         guard reading.insert(directory).inserted else { return }
         queue.compute({ Self.template(in: directory).map(Self.prefix(ofTemplate:)) }) {
             [weak self] prefix in
@@ -53,8 +52,7 @@ public final class ModelPrefixes {
     /// Nil if neither file can be read. Transformers prefers the first.
     static func template(in directory: String) -> String? {
         if let text = try? Files.text("\(directory)/chat_template.jinja") { return text }
-        guard
-            let settings = try? JSONValue(parsing: Files.read("\(directory)/tokenizer_config.json"))
+        guard let settings = try? JSONValue(parsing: Files.read("\(directory)/tokenizer_config.json"))
         else { return nil }
         return settings["chat_template"]?.stringValue ?? ""
     }

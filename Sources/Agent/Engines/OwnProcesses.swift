@@ -28,25 +28,20 @@ public struct OwnProcesses: Hashable, Sendable {
                 found.processes += all
             } else {
                 found.abandoned.append(
-                    AbandonedShard(
-                        shard: shard, processes: all,
-                        command: command(toEnd: Set(all), in: table)))
+                    AbandonedShard(shard: shard, processes: all, command: command(toEnd: Set(all), in: table)))
             }
         }
         // The router of SGLang sets a title and has no child, so only its shim identifies it.
         for shard in (try? Files.list(ShardDirectory.all(in: state))) ?? [] {
             let directory = ShardDirectory(path: "\(ShardDirectory.all(in: state))/\(shard.name)")
             guard let shim = ShimClaim.read(from: directory)?.shim, shim.isAlive else { continue }
-            found.processes += table.descendants(of: shim.processID).filter { !$0.isOver }
-                .map(\.processID)
+            found.processes += table.descendants(of: shim.processID).filter { !$0.isOver }.map(\.processID)
         }
         found.processes = Set(found.processes).sorted()
         return found
     }
 
-    private static func stamped(
-        with state: String, in table: ProcessTable
-    ) -> [String: [ProcessEntry]] {
+    private static func stamped(with state: String, in table: ProcessTable) -> [String: [ProcessEntry]] {
         var found: [String: [ProcessEntry]] = [:]
         for entry in table.entries where !entry.hasEnded {
             let environment = entry.environment

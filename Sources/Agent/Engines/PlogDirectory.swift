@@ -103,15 +103,11 @@ struct PlogDirectory: Hashable, Sendable {
             }
         }
         for file in files.suffix(Self.fileLimit) {
-            var reader = EngineLogReader(
-                shape: world.shape, speaker: speakers[file.process])
+            var reader = EngineLogReader(shape: world.shape, speaker: speakers[file.process])
             do throws(UVError) {
                 var filter = SecretFilter(world.secrets)
                 let text = filter.pass(try Files.end(of: file.path, upTo: Self.fileBytes))
-                reader.read(
-                    text + filter.held,
-                    within: TimeSpan(earliest: 0, latest: now),
-                    zone: zone)
+                reader.read(text + filter.held, within: TimeSpan(earliest: 0, latest: now), zone: zone)
             } catch {
                 account.failure = error.description
             }

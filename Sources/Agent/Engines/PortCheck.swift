@@ -29,15 +29,12 @@ public final class PortCheck {
     }
 
     /// Binds each endpoint for a moment. The completion gets those that cannot be bound, after this call has returned.
-    public func conflicts(
-        _ endpoints: [Endpoint], completion: @escaping ([PortConflict]) -> Void
-    ) {
+    public func conflicts(_ endpoints: [Endpoint], completion: @escaping ([PortConflict]) -> Void) {
         let refused = endpoints.compactMap { endpoint in
             refusal(endpoint).map { (endpoint: endpoint, error: $0) }
         }
         queue.compute(
-            { refused.map { PortConflict(endpoint: $0.endpoint, reason: Self.reason($0)) } },
-            then: completion)
+            { refused.map { PortConflict(endpoint: $0.endpoint, reason: Self.reason($0)) } }, then: completion)
     }
 
     /// Connects to a server and closes the connection again. The completion gets the reason of a failure, or nil, after
@@ -77,7 +74,6 @@ public final class PortCheck {
         guard refused.error.name == "EADDRINUSE" else {
             return "cannot be bound: \(refused.error.message)"
         }
-        return SocketHolder.describe(refused.endpoint).map { "is held by \($0)" }
-            ?? "was in use a moment ago"
+        return SocketHolder.describe(refused.endpoint).map { "is held by \($0)" } ?? "was in use a moment ago"
     }
 }

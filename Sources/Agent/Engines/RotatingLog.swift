@@ -65,8 +65,7 @@ final class RotatingLog {
 
     private func noteLoss() throws(UVError) {
         guard lostBytes > 0 else { return }
-        try append(
-            Array("[glm-agent: \(lostBytes) bytes of output could not be written]\n".utf8)[...])
+        try append(Array("[glm-agent: \(lostBytes) bytes of output could not be written]\n".utf8)[...])
         lostBytes = 0
     }
 

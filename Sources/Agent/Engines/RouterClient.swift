@@ -1,6 +1,6 @@
 // The router's interface for its list of workers: `/workers` of sglang-router 0.3. The router queues additions and
-// removals, so "accepted" does not mean success. Only the next list shows the result. sgl-router lacks this
-// interface. Its metrics list its workers.
+// removals, so "accepted" does not mean success. Only the next list shows the result. sgl-router lacks this interface.
+// Its metrics list its workers.
 
 public import Base
 public import HTTP
@@ -27,8 +27,7 @@ public final class RouterClient {
 
     /// Makes one call and reports its result.
     public func send(
-        _ call: RouterCall, to router: Endpoint, apiKey: String? = nil,
-        completion: @escaping (RouterAnswer) -> Void
+        _ call: RouterCall, to router: Endpoint, apiKey: String? = nil, completion: @escaping (RouterAnswer) -> Void
     ) {
         endpoints.apiKey = apiKey
         var paths = SGLang.Endpoint.routerWorkers.paths
@@ -38,9 +37,7 @@ public final class RouterClient {
     }
 
     /// `workers` is the URL of the list. A new worker gets the key of the router, like those of its command line.
-    static func request(_ call: RouterCall, to workers: String, apiKey: String? = nil)
-        -> HTTPClientRequest
-    {
+    static func request(_ call: RouterCall, to workers: String, apiKey: String? = nil) -> HTTPClientRequest {
         switch call {
         case .list: return HTTPClientRequest(.get, workers, timeout: timeLimit)
         case .remove(let identity, _):
@@ -54,9 +51,7 @@ public final class RouterClient {
         }
     }
 
-    static func answer(
-        _ result: Result<HTTPResponse, HTTPClientError>, to call: RouterCall
-    ) -> RouterAnswer {
+    static func answer(_ result: Result<HTTPResponse, HTTPClientError>, to call: RouterCall) -> RouterAnswer {
         let response: HTTPResponse
         switch result {
         case .success(let received): response = received
@@ -77,8 +72,7 @@ public final class RouterClient {
         }
         return .listed(
             list.compactMap { worker in
-                guard let identity = worker["id"]?.stringValue, let url = worker["url"]?.stringValue
-                else { return nil }
+                guard let identity = worker["id"]?.stringValue, let url = worker["url"]?.stringValue else { return nil }
                 return RouterAnswer.Listed(
                     identity: identity, url: url, isHealthy: worker["is_healthy"]?.boolValue ?? true
                 )

@@ -60,28 +60,20 @@ final class SchedulerWatch {
     }
 
     private static func observe(
-        _ known: SchedulerRecord?, _ directory: ShardDirectory, _ engine: ProcessIdentity,
-        isComplete count: Int
+        _ known: SchedulerRecord?, _ directory: ShardDirectory, _ engine: ProcessIdentity, isComplete count: Int
     ) -> Observation {
         var observation = Observation(record: known ?? SchedulerRecord(readFrom: directory))
-        guard let main = ProcessEntry(processID: engine.processID), main.identity == engine,
-            !main.hasEnded
+        guard let main = ProcessEntry(processID: engine.processID), main.identity == engine, !main.hasEnded
         else { return observation }
-        let hasNew =
-            observation.record.schedulers.count < count
-            && observation.record.search(below: main.parent)
-        if hasNew
-            || !observation.record.schedulers.isEmpty && !Files.exists(directory.schedulerFile)
-        {
+        let hasNew = observation.record.schedulers.count < count && observation.record.search(below: main.parent)
+        if hasNew || !observation.record.schedulers.isEmpty && !Files.exists(directory.schedulerFile) {
             // If the file cannot be written, only a later agent misses the record.
             try? Record(observation.record).write(to: directory.schedulerFile)
         }
         for identity in observation.record.schedulers.map(\.identity) + [engine] {
-            guard let entry = ProcessEntry(processID: identity.processID), !entry.hasEnded,
-                entry.identity == identity
+            guard let entry = ProcessEntry(processID: identity.processID), !entry.hasEnded, entry.identity == identity
             else { continue }
-            observation.samples[identity] = BlockedProcessWatch.Sample(
-                state: entry.state, ticksUsed: entry.ticksUsed)
+            observation.samples[identity] = BlockedProcessWatch.Sample(state: entry.state, ticksUsed: entry.ticksUsed)
         }
         return observation
     }
@@ -110,14 +102,12 @@ final class SchedulerWatch {
 
     private func blocked(in observation: Observation) -> BlockedProcesses? {
         blockedWatch.saw(observation.samples, at: loop.now)
-        let all =
-            [(engine, nil)] + observation.record.schedulers.map { ($0.identity, name(of: $0)) }
+        let all = [(engine, nil)] + observation.record.schedulers.map { ($0.identity, name(of: $0)) }
         func processes(stopped: Bool) -> [BlockedProcesses.Process] {
             all.filter { blockedWatch.isStopped($0.0, at: loop.now) == stopped }
                 .map { .init($0.0.processID, scheduler: $0.1) }
         }
-        return BlockedProcesses(
-            stopped: processes(stopped: true), inKernel: processes(stopped: false))
+        return BlockedProcesses(stopped: processes(stopped: true), inKernel: processes(stopped: false))
     }
 
     private func name(of scheduler: SchedulerProcess) -> SchedulerID {

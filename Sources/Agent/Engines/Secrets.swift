@@ -45,10 +45,8 @@ extension LaunchSpec {
             ? "runpy.run_module(sys.argv.pop(1), run_name='__main__', alter_sys=True)"
             : "sys.path[0] = os.path.dirname(os.path.realpath(sys.argv[1])); "
                 + "runpy.run_path(sys.argv.pop(1), run_name='__main__')"
-        let program =
-            "import json, os, runpy, sys; sys.argv += json.loads(os.environ.pop('\(name)')); \(run)"
-        let argv =
-            Array(words[..<start]) + ["-c", program] + words[(isModule ? start + 1 : start)...]
+        let program = "import json, os, runpy, sys; sys.argv += json.loads(os.environ.pop('\(name)')); \(run)"
+        let argv = Array(words[..<start]) + ["-c", program] + words[(isModule ? start + 1 : start)...]
         return (argv, NamedValue(name, secret.json.compact))
     }
 }
@@ -71,15 +69,12 @@ private func withInterpreter(_ command: [String], searchPath: String) -> [String
     guard let program = command.first, placeOfPythonProgram(in: command) == nil else {
         return command
     }
-    let paths =
-        program.contains("/")
-        ? [program] : searchPath.split(separator: ":").map { "\($0)/\(program)" }
+    let paths = program.contains("/") ? [program] : searchPath.split(separator: ":").map { "\($0)/\(program)" }
     guard let path = paths.first(where: { access($0, X_OK) == 0 }),
         let start = try? OpenFile(path, .read).read(at: 0, count: 256),
         start.starts(with: "#!".utf8)
     else { return command }
-    let line = String(
-        decoding: start.dropFirst(2).prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self)
+    let line = String(decoding: start.dropFirst(2).prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self)
     return line.split(separator: " ").map(String.init) + [path] + command.dropFirst()
 }
 
@@ -101,9 +96,7 @@ struct SecretFilter {
         guard !secrets.isEmpty else { return piece }
         var rest = (held + piece)[...]
         var passed: [UInt8] = []
-        while let byte = rest.first,
-            !secrets.contains(where: { $0.starts(with: rest) && $0.count > rest.count })
-        {
+        while let byte = rest.first, !secrets.contains(where: { $0.starts(with: rest) && $0.count > rest.count }) {
             if let secret = secrets.first(where: { rest.starts(with: $0) }) {
                 passed += hiddenSecret.utf8
                 rest.removeFirst(secret.count)

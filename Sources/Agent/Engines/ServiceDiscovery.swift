@@ -76,8 +76,7 @@ public final class ServiceDiscovery {
         var addresses = CanaryClient.Addresses()
         addresses.apiKey = client.apiKey
         for shard in route.engines {
-            guard let (endpoint, server) = known.first(where: { $0.value.name == shard.group })
-            else { continue }
+            guard let (endpoint, server) = known.first(where: { $0.value.name == shard.group }) else { continue }
             addresses.http[shard] = endpoint
             let workers = known.values.filter { $0.sources.contains(endpoint) }
             addresses.prefix = workers.map(\.prefix).max() ?? server.prefix
@@ -123,9 +122,7 @@ public final class ServiceDiscovery {
         }
     }
 
-    private func document(_ result: Result<HTTPResponse, HTTPClientError>, of endpoint: Endpoint)
-        -> JSONValue?
-    {
+    private func document(_ result: Result<HTTPResponse, HTTPClientError>, of endpoint: Endpoint) -> JSONValue? {
         guard case .success(let response) = result else { return .none }
         if [.unauthorized, .forbidden].contains(response.status) {
             error = error ?? .keyRefused(endpoint)
@@ -138,13 +135,10 @@ public final class ServiceDiscovery {
 
     /// A router that does not answer keeps its last list. Its probes tell the failure.
     private func listWorkers(of router: Endpoint, completion: @escaping (()) -> Void) {
-        client.get(SGLang.Endpoint.routerWorkers.paths + SGLang.Endpoint.metrics.paths, of: router)
-        { [self] result in
+        client.get(SGLang.Endpoint.routerWorkers.paths + SGLang.Endpoint.metrics.paths, of: router) { [self] result in
             if let workers = document(result, of: router)?["workers"]?.arrayValue {
                 take(workers, of: router)
-            } else if case .fixed(let admits) = RouterClient.answer(result, to: .list),
-                !admits.isEmpty
-            {
+            } else if case .fixed(let admits) = RouterClient.answer(result, to: .list), !admits.isEmpty {
                 take(admits.keys.map { ["url": .string($0)] }, of: router)
             }
             completion(())
@@ -159,9 +153,7 @@ public final class ServiceDiscovery {
         for worker in workers {
             // With --dp-aware, each DP rank is a worker, and its URL ends with `@RANK`.
             let url = String((worker["url"]?.stringValue ?? "").prefix { $0 != "@" })
-            guard let endpoint = Endpoint(url: url, scheme: "http"),
-                endpoint.isValid(onHostOf: router)
-            else {
+            guard let endpoint = Endpoint(url: url, scheme: "http"), endpoint.isValid(onHostOf: router) else {
                 skippedWorkers[router, default: []].append(url)
                 continue
             }
@@ -178,8 +170,7 @@ public final class ServiceDiscovery {
 
     private func describeEngines(completion: @escaping () -> Void) {
         let all = known.keys.sorted { ($0.host, $0.port) < ($1.host, $1.port) }
-        let engines = known.filter { $1.role != .router && $1.shape == nil && !$1.isAsked }.map(
-            \.key)
+        let engines = known.filter { $1.role != .router && $1.shape == nil && !$1.isAsked }.map(\.key)
         engines.gather(describe) { [self] _ in
             for endpoint in all { name(endpoint) }
             for endpoint in engines { readArguments(of: endpoint) }
@@ -196,11 +187,8 @@ public final class ServiceDiscovery {
             guard var server = known[endpoint] else { return }
             let model = document(results[0], of: endpoint)
             let queues = document(results[1], of: endpoint)?["loads"]?[0]?["disaggregation"]
-            server.role =
-                Role(mode: model?["disaggregation_mode"]) ?? Role(mode: queues?["mode"])
-                ?? server.role
-            server.prefix =
-                model?["model_type"]?.stringValue?.hasPrefix("glm") == true ? Self.prefixOfGLM : ""
+            server.role = Role(mode: model?["disaggregation_mode"]) ?? Role(mode: queues?["mode"]) ?? server.role
+            server.prefix = model?["model_type"]?.stringValue?.hasPrefix("glm") == true ? Self.prefixOfGLM : ""
             server.wasListening = true
             if case .failure(let failure) = results[0] {
                 server.wasListening = ![.refused, .unreachable].contains(failure.cause)
@@ -216,8 +204,7 @@ public final class ServiceDiscovery {
                 return
             }
             server.role = Role(mode: info["disaggregation_mode"]) ?? server.role ?? .mixed
-            server.bootstrapPort =
-                server.bootstrapPort ?? UInt16(port: info["disaggregation_bootstrap_port"])
+            server.bootstrapPort = server.bootstrapPort ?? UInt16(port: info["disaggregation_bootstrap_port"])
             server.shape = PassShape((info.objectValue ?? []).compactMap(Argument.init(setting:)))
             known[endpoint] = server
             name(endpoint)
@@ -226,8 +213,7 @@ public final class ServiceDiscovery {
 
     /// A name begins with the role, and is never given to a second server.
     private func name(_ endpoint: Endpoint) {
-        guard let server = known[endpoint], server.name == nil || server.name?.role != server.role
-        else { return }
+        guard let server = known[endpoint], server.name == nil || server.name?.role != server.role else { return }
         let index = usedNames[server.role] ?? 0
         usedNames[server.role] = index + 1
         known[endpoint]?.name = server.role?.group(index) ?? GroupName("engine-\(index)")

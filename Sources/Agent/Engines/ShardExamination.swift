@@ -19,12 +19,8 @@ enum ShardExamination: Sendable {
     case orphaned(killed: [Int32], stopRequested: Bool, logTail: [String])
 
     /// `known`: the shim that was last seen alive. It is used if the claim file is gone.
-    init(
-        _ directory: ShardDirectory, shard: ShardID, stateDirectory: String,
-        known: ProcessIdentity? = nil
-    ) {
-        guard let claim = ShimClaim.read(from: directory) ?? known.map({ ShimClaim(shim: $0) })
-        else {
+    init(_ directory: ShardDirectory, shard: ShardID, stateDirectory: String, known: ProcessIdentity? = nil) {
+        guard let claim = ShimClaim.read(from: directory) ?? known.map({ ShimClaim(shim: $0) }) else {
             self = .unclaimed
             return
         }
@@ -38,17 +34,13 @@ enum ShardExamination: Sendable {
         let lines = (try? LogReader(directory).tail(lines: ShardReport.logTailLines)) ?? []
         let logTail = ShardReport.logTail(of: lines)
         if var status, status.phase == .ended || claim.isOfEarlierBoot {
-            if status.phase != .ended,
-                let touched = Files.modificationTime(of: directory.statusFile)
-            {
+            if status.phase != .ended, let touched = Files.modificationTime(of: directory.statusFile) {
                 status.endedAt = min(EndTime(touched + ShimStatus.touchInterval), .now)
             }
             self = .ended(status, logTail: logTail)
             return
         }
         let leftovers = Leftovers(shard: shard, stateDirectory: stateDirectory, shim: claim.shim)
-        self = .orphaned(
-            killed: leftovers.killAll(), stopRequested: status?.isStopRequested ?? false,
-            logTail: logTail)
+        self = .orphaned(killed: leftovers.killAll(), stopRequested: status?.isStopRequested ?? false, logTail: logTail)
     }
 }

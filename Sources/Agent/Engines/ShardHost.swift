@@ -152,8 +152,7 @@ public final class ShardHost {
         let deadline = loop.now + Self.recordLimit
         while true {
             shims.removeAll { shim, directory in
-                !shim.isAlive
-                    || [directory.launchFile, directory.statusFile].allSatisfy(Files.exists)
+                !shim.isAlive || [directory.launchFile, directory.statusFile].allSatisfy(Files.exists)
             }
             guard !shims.isEmpty, loop.now < deadline else { return }
             usleep(20_000)

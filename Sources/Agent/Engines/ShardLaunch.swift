@@ -63,8 +63,7 @@ public struct ShardLaunch: JSONInlined, Hashable, Sendable {
             return spec.environment + [NamedValue("GLM_REHEARSAL_API_KEY", key)]
         }
         guard engine.image != nil else { return spec.environment }
-        return [NamedValue(PlogDirectory.variable, directory.path + "/ascend")]
-            + spec.environment
+        return [NamedValue(PlogDirectory.variable, directory.path + "/ascend")] + spec.environment
     }
 
     var directory: ShardDirectory { ShardDirectory(state: stateDirectory, shard: shard) }
@@ -110,8 +109,7 @@ extension ShardLaunch {
         if let compileCache { container.share(compileCache.path) }
         container.shareExisting(spec.argv.dropFirst())
         let pathVariables = [PlogDirectory.variable, "RANK_TABLE_FILE"]
-        container.shareExisting(
-            spec.environment.filter { pathVariables.contains($0.name) }.map(\.value))
+        container.shareExisting(spec.environment.filter { pathVariables.contains($0.name) }.map(\.value))
         launcher = container.shareProgram(launcher[0]) + launcher.dropFirst()
         return container.running(launcher + arguments)
     }

@@ -84,8 +84,7 @@ final class ShardLink {
             { [launch, directory] () throws(UVError) in
                 try Files.makeDirectories(directory.path, permissions: 0o700)
                 guard !Files.exists(directory.launchFile) else {
-                    throw UVError(
-                        errno: EEXIST, operation: "launch into", subject: directory.path)
+                    throw UVError(errno: EEXIST, operation: "launch into", subject: directory.path)
                 }
                 if let cache = launch.compileCache {
                     try Files.makeDirectories(cache.path, permissions: 0o700)
@@ -128,9 +127,7 @@ final class ShardLink {
         guard !hasEnded, connection == nil else { return }
         queue.compute(
             { [launch, directory, seenShim] in
-                ShardExamination(
-                    directory, shard: launch.shard, stateDirectory: launch.stateDirectory,
-                    known: seenShim)
+                ShardExamination(directory, shard: launch.shard, stateDirectory: launch.stateDirectory, known: seenShim)
             },
             then: { [weak self] in self?.examined($0) })
     }
@@ -303,8 +300,7 @@ final class ShardLink {
 
     private func sendStop() {
         guard let wantedGrace, let connection else { return }
-        let request = ShimRequest(
-            stopWithinMilliseconds: UInt32(clamping: wantedGrace.millisecondsRoundedUp))
+        let request = ShimRequest(stopWithinMilliseconds: UInt32(clamping: wantedGrace.millisecondsRoundedUp))
         let line = Array((request.json.compact + "\n").utf8)
         // If the write is refused, the next connection sends the stop again.
         _ = connection.write(line)
@@ -328,9 +324,7 @@ final class ShardLink {
     private func end(_ status: ShimStatus?, wasStopped: Bool, logTail: [String]) {
         let exit = status?.exit ?? .unknown
         let endedAt = status?.endedAt
-        end(
-            wasStopped
-                ? .stopped(exit, at: endedAt) : .exited(exit, at: endedAt, logTail: logTail))
+        end(wasStopped ? .stopped(exit, at: endedAt) : .exited(exit, at: endedAt, logTail: logTail))
     }
 
     private func end(_ event: ShardEvent) {

@@ -19,8 +19,7 @@ import Supervision
 
 /// One engine and its shim.
 final class Shim {
-    private static let sweepInterval = Backoff(
-        initial: .milliseconds(10), limit: .milliseconds(500))
+    private static let sweepInterval = Backoff(initial: .milliseconds(10), limit: .milliseconds(500))
     /// The interval at which missing files of the directory are written again.
     private static let keepInterval = Duration.seconds(1)
     /// The number of remaining processes that are reported.
@@ -141,8 +140,7 @@ final class Shim {
             onBytes: { [weak self] in self?.reported += $0 },
             onEnd: { [weak self] in self?.execStageEnded() })
         invariant(ExecStage.reportDescriptor == 3, "the report is the fourth descriptor below")
-        let command =
-            launch.launcher + ExecStage.arguments(.begin, shim: getpid(), directory: directory)
+        let command = launch.launcher + ExecStage.arguments(.begin, shim: getpid(), directory: directory)
         let specification = ChildSpecification(
             executable: command[0], arguments: Array(command.dropFirst()),
             descriptors: [
@@ -316,8 +314,7 @@ extension EndTime {
     static var now: EndTime {
         var time = timespec()
         clock_gettime(CLOCK_REALTIME, &time)
-        return EndTime(
-            microsecondsSinceEpoch: Int64(time.tv_sec) * 1_000_000 + Int64(time.tv_nsec) / 1000)
+        return EndTime(microsecondsSinceEpoch: Int64(time.tv_sec) * 1_000_000 + Int64(time.tv_nsec) / 1000)
     }
 }
 

@@ -32,9 +32,7 @@ final class ShimServer {
     private var clients: [Client] = []
     private var lastLine: [UInt8]?
 
-    init(
-        _ loop: Loop, path: String, onStop: @escaping (Duration) -> Void
-    ) throws(UVError) {
+    init(_ loop: Loop, path: String, onStop: @escaping (Duration) -> Void) throws(UVError) {
         self.loop = loop
         self.path = path
         self.onStop = onStop

@@ -119,8 +119,7 @@ public final class ChildProcess {
     }
 
     private func ended(status: Int64, signal: Int32) {
-        let exit: ChildExit =
-            signal != 0 ? .signalled(signal) : .exited(code: Int32(truncatingIfNeeded: status))
+        let exit: ChildExit = signal != 0 ? .signalled(signal) : .exited(code: Int32(truncatingIfNeeded: status))
         self.exit = exit
         handle.close()
         handle.loop?.release(self)
@@ -157,9 +156,7 @@ private func spawn(
     }
 }
 
-private func container(
-    for descriptor: ChildSpecification.Descriptor, pipe: StreamConnection?
-) -> uv_stdio_container_t {
+private func container(for descriptor: ChildSpecification.Descriptor, pipe: StreamConnection?) -> uv_stdio_container_t {
     var container = uv_stdio_container_t()
     switch descriptor {
     case .null:

@@ -31,8 +31,7 @@ public final class FileQueue {
 
     /// Runs work that can fail, like ``compute(_:then:)``.
     public func run<Value: Sendable>(
-        _ work: @escaping @Sendable () throws(UVError) -> Value,
-        completion: @escaping (Result<Value, UVError>) -> Void
+        _ work: @escaping @Sendable () throws(UVError) -> Value, completion: @escaping (Result<Value, UVError>) -> Void
     ) {
         compute({ Result(catching: work) }, then: completion)
     }

@@ -14,9 +14,7 @@ public enum Files {
 
     /// Reads a whole file.
     /// - Throws: EFBIG if the file is larger than the limit, or any error of the system.
-    public static func read(
-        _ path: String, limitBytes: Int = 256 << 20
-    ) throws(UVError) -> [UInt8] {
+    public static func read(_ path: String, limitBytes: Int = 256 << 20) throws(UVError) -> [UInt8] {
         let file = try OpenFile(path, .read)
         var bytes: [UInt8] = []
         // Most files have a few bytes, and filling the buffer with zeros would cost more than reading them.
@@ -46,9 +44,7 @@ public enum Files {
     ///   - bytes: the new content.
     ///   - permissions: the mode of the new file.
     /// - Throws: for example ENOSPC. The old file is unchanged then.
-    public static func replace(
-        _ path: String, with bytes: [UInt8], permissions: UInt32 = 0o644
-    ) throws(UVError) {
+    public static func replace(_ path: String, with bytes: [UInt8], permissions: UInt32 = 0o644) throws(UVError) {
         let temporary = path + ".new"
         do throws(UVError) {
             let file = try OpenFile(temporary, .replace, permissions: permissions)
@@ -115,9 +111,7 @@ public enum Files {
     }
 
     /// Makes a directory and its parents, where they do not exist yet.
-    public static func makeDirectories(
-        _ path: String, permissions: UInt32 = 0o755
-    ) throws(UVError) {
+    public static func makeDirectories(_ path: String, permissions: UInt32 = 0o755) throws(UVError) {
         var made = path.hasPrefix("/") ? "" : "."
         for part in path.split(separator: "/") {
             made += "/\(part)"
@@ -162,9 +156,7 @@ public enum Files {
     }
 
     /// nil if nothing exists at the path.
-    private static func status(
-        _ path: String, followingLinks: Bool = false
-    ) throws(UVError) -> stat? {
+    private static func status(_ path: String, followingLinks: Bool = false) throws(UVError) -> stat? {
         var status = stat()
         let result = followingLinks ? stat(path, &status) : lstat(path, &status)
         if result == 0 { return status }

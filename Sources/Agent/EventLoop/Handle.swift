@@ -75,9 +75,7 @@ final class Handle {
     }
 
     /// The Swift object of a callback; nil if it was closed in the meantime.
-    static func owner<Owner: AnyObject>(
-        of raw: UnsafeMutableRawPointer?, as type: Owner.Type
-    ) -> Owner? {
+    static func owner<Owner: AnyObject>(of raw: UnsafeMutableRawPointer?, as type: Owner.Type) -> Owner? {
         of(raw)?.owner as? Owner
     }
 }

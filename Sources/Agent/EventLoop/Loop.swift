@@ -82,8 +82,7 @@ public final class Loop {
     public static var wallTime: WallTime {
         var time = uv_timeval64_t()
         uv_gettimeofday(&time)
-        return WallTime(
-            millisecondsSinceEpoch: time.tv_sec * 1000 + Int64(time.tv_usec) / 1000)
+        return WallTime(millisecondsSinceEpoch: time.tv_sec * 1000 + Int64(time.tv_usec) / 1000)
     }
 
     /// How far local time is ahead of UTC. Engines write their logs in the time zone of their agent.

@@ -59,8 +59,7 @@ public final class LoopTimer {
         let due = max(0, (deadline.nanoseconds + 999_999) / 1_000_000)
         let current = Int64(uv_now(rawLoop))
         let delayMilliseconds = UInt64(max(1, due - current))
-        uv_timer_start(
-            raw, { Handle.owner(of: $0, as: LoopTimer.self)?.fired() }, delayMilliseconds, 0)
+        uv_timer_start(raw, { Handle.owner(of: $0, as: LoopTimer.self)?.fired() }, delayMilliseconds, 0)
     }
 
     private func fired() {

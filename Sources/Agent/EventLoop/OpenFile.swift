@@ -17,9 +17,7 @@ public final class OpenFile: Sendable {
     /// The descriptor. It is closed in every child process.
     public let descriptor: Int32
 
-    public init(
-        _ path: String, _ mode: Mode, permissions: UInt32 = 0o644
-    ) throws(UVError) {
+    public init(_ path: String, _ mode: Mode, permissions: UInt32 = 0o644) throws(UVError) {
         self.path = path
         if mode != .read {
             try DiskGate.pass(.open(path, empties: mode == .replace), "open")

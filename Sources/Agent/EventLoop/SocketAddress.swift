@@ -14,9 +14,7 @@ package struct SocketAddress {
     /// - Throws: EINVAL if the host is not an IPv4 or IPv6 address.
     package init(_ endpoint: Endpoint, operation: String) throws(UVError) {
         let (host, port) = (endpoint.host, Int32(endpoint.port))
-        let result =
-            host.contains(":")
-            ? fill { uv_ip6_addr(host, port, $0) } : fill { uv_ip4_addr(host, port, $0) }
+        let result = host.contains(":") ? fill { uv_ip6_addr(host, port, $0) } : fill { uv_ip4_addr(host, port, $0) }
         try check(result, operation, endpoint.description)
     }
 

@@ -175,8 +175,7 @@ public final class StreamConnection {
             { handle, _, buffer in
                 guard let loop = Handle.of(handle)?.loop else { return }
                 buffer?.pointee = uv_buf_init(
-                    loop.readBuffer.baseAddress?.assumingMemoryBound(to: CChar.self),
-                    UInt32(loop.readBuffer.count))
+                    loop.readBuffer.baseAddress?.assumingMemoryBound(to: CChar.self), UInt32(loop.readBuffer.count))
             },
             { stream, count, _ in
                 Handle.owner(of: stream, as: StreamConnection.self)?.read(count: count)
@@ -226,8 +225,7 @@ public final class StreamConnection {
         bytes.withUnsafeBytes { bytes in
             // libuv does not write into the buffer, although its type allows it.
             let base = UnsafeMutableRawPointer(mutating: bytes.baseAddress)
-            var buffer = uv_buf_init(
-                base?.assumingMemoryBound(to: CChar.self), UInt32(bytes.count))
+            var buffer = uv_buf_init(base?.assumingMemoryBound(to: CChar.self), UInt32(bytes.count))
             return Int(uv_try_write(raw, &buffer, 1))
         }
     }
@@ -239,11 +237,9 @@ public final class StreamConnection {
             byteCount: header + bytes.count, alignment: MemoryLayout<uv_write_t>.alignment)
         let request = memory.bindMemory(to: uv_write_t.self, capacity: 1)
         bytes.withUnsafeBytes { bytes in
-            UnsafeMutableRawBufferPointer(start: memory + header, count: bytes.count)
-                .copyMemory(from: bytes)
+            UnsafeMutableRawBufferPointer(start: memory + header, count: bytes.count).copyMemory(from: bytes)
         }
-        var buffer = uv_buf_init(
-            (memory + header).assumingMemoryBound(to: CChar.self), UInt32(bytes.count))
+        var buffer = uv_buf_init((memory + header).assumingMemoryBound(to: CChar.self), UInt32(bytes.count))
         let result = uv_write(request, raw, &buffer, 1) { request, status in
             let connection = Handle.owner(of: request?.pointee.handle, as: StreamConnection.self)
             UnsafeMutableRawPointer(request)?.deallocate()

@@ -32,8 +32,7 @@ public final class StreamListener {
         guard let raw = handle.raw(as: uv_tcp_t.self) else {
             throw UVError(UV_ECANCELED, operation: "listen on", subject: endpoint.description)
         }
-        try check(
-            local.withPointer { uv_tcp_bind(raw, $0, 0) }, "listen on", endpoint.description)
+        try check(local.withPointer { uv_tcp_bind(raw, $0, 0) }, "listen on", endpoint.description)
         try Self.listen(handle, name: endpoint.description)
         let bound = SocketAddress.endpoint(of: handle.descriptor)
         address = .tcp(bound ?? endpoint)
@@ -49,8 +48,7 @@ public final class StreamListener {
     ///   - onConnection: receives each new connection. A connection that is not kept closes.
     /// - Throws: an error if the path cannot be bound, such as EADDRINUSE if the file exists.
     public init(
-        _ loop: Loop, onUnixPath path: String, permissions: UInt32,
-        onConnection: @escaping (StreamConnection) -> Void
+        _ loop: Loop, onUnixPath path: String, permissions: UInt32, onConnection: @escaping (StreamConnection) -> Void
     ) throws(UVError) {
         self.onConnection = onConnection
         address = .unix(path)
@@ -101,8 +99,7 @@ public final class StreamListener {
 
     private func accept() {
         guard let loop = handle.loop, let server = handle.raw(as: uv_stream_t.self),
-            let connection = try? StreamConnection(
-                loop, tcp: endpoint != nil, peerName: address.description),
+            let connection = try? StreamConnection(loop, tcp: endpoint != nil, peerName: address.description),
             let client = connection.handle.raw(as: uv_stream_t.self),
             uv_accept(server, client) == 0
         else { return }

@@ -40,12 +40,10 @@ public struct UVError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     private static func text(
-        of code: Int32,
-        using write: (Int32, UnsafeMutablePointer<CChar>?, Int) -> UnsafeMutablePointer<CChar>?
+        of code: Int32, using write: (Int32, UnsafeMutablePointer<CChar>?, Int) -> UnsafeMutablePointer<CChar>?
     ) -> String {
         withUnsafeTemporaryAllocation(of: CChar.self, capacity: 128) { buffer in
-            guard let base = buffer.baseAddress, let text = write(code, base, buffer.count)
-            else { return "" }
+            guard let base = buffer.baseAddress, let text = write(code, base, buffer.count) else { return "" }
             return String(cString: text)
         }
     }
@@ -53,8 +51,7 @@ public struct UVError: Error, Hashable, Sendable, CustomStringConvertible {
 
 /// Throws an error if a libuv result is negative.
 func check(
-    _ result: Int32, _ operation: @autoclosure () -> String,
-    _ subject: @autoclosure () -> String = ""
+    _ result: Int32, _ operation: @autoclosure () -> String, _ subject: @autoclosure () -> String = ""
 ) throws(UVError) {
     guard result < 0 else { return }
     throw UVError(code: result, operation: operation(), subject: subject())

@@ -32,9 +32,7 @@ public final class PollWatcher {
     /// Starts the watch or changes its events. It is level-triggered: callbacks repeat as long as the event is present.
     /// An error or a hang-up is reported as all requested events.
     /// - Throws: an error if the system refuses to poll the descriptor.
-    public func start(
-        _ interest: Events, onEvents: @escaping (Events) -> Void
-    ) throws(UVError) {
+    public func start(_ interest: Events, onEvents: @escaping (Events) -> Void) throws(UVError) {
         guard let raw = handle.raw(as: uv_poll_t.self) else { return }
         self.onEvents = onEvents
         self.interest = interest
@@ -61,9 +59,7 @@ public final class SignalWatcher {
     private let onSignal: () -> Void
 
     /// - Throws: an error if the signal cannot be caught.
-    public init(
-        _ loop: Loop, signal: Int32, onSignal: @escaping () -> Void
-    ) throws(UVError) {
+    public init(_ loop: Loop, signal: Int32, onSignal: @escaping () -> Void) throws(UVError) {
         self.onSignal = onSignal
         handle = try Handle(uv_signal_t.self, loop: loop, "watch signal", "\(signal)") {
             uv_signal_init($0, $1)

@@ -121,10 +121,8 @@ final class CurlTransfer {
 
     private func configureRequest() {
         ccurl_set_string(easy, CURLOPT_URL, request.url)
-        ccurl_set_long(
-            easy, CURLOPT_TIMEOUT_MS, request.timeout.map(Self.milliseconds) ?? 0)
-        ccurl_set_long(
-            easy, CURLOPT_CONNECTTIMEOUT_MS, Self.milliseconds(request.connectTimeout))
+        ccurl_set_long(easy, CURLOPT_TIMEOUT_MS, request.timeout.map(Self.milliseconds) ?? 0)
+        ccurl_set_long(easy, CURLOPT_CONNECTTIMEOUT_MS, Self.milliseconds(request.connectTimeout))
         if let path = request.unixSocketPath {
             ccurl_set_string(easy, CURLOPT_UNIX_SOCKET_PATH, path)
         }

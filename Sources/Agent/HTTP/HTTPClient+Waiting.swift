@@ -5,9 +5,7 @@ import CCurl
 extension HTTPClient {
     /// Sends a request and blocks the thread until the response has arrived. Do not use it on the loop's thread.
     /// - Throws: why there is no response.
-    public static func sendAndWait(
-        _ request: HTTPClientRequest
-    ) throws(HTTPClientError) -> HTTPResponse {
+    public static func sendAndWait(_ request: HTTPClientRequest) throws(HTTPClientError) -> HTTPResponse {
         let transfer = CurlTransfer(request, isStreamed: false)
         return try transfer.result(curl_easy_perform(transfer.easy)).get()
     }

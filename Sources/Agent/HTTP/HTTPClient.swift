@@ -25,9 +25,7 @@ public final class HTTPClient {
     /// Sends a request and collects the response.
     /// - Returns: the call. Keep it only if you may need to cancel it.
     @discardableResult
-    public func send(
-        _ request: HTTPClientRequest, completion: @escaping Completion
-    ) -> HTTPCall {
+    public func send(_ request: HTTPClientRequest, completion: @escaping Completion) -> HTTPCall {
         let transfer = CurlTransfer(request, isStreamed: false)
         return multi.start(HTTPCall(transfer, multi, completion: completion))
     }
@@ -65,8 +63,7 @@ public final class HTTPCall {
     private weak var multi: CurlMulti?
     private var completion: HTTPClient.Completion?
 
-    init(_ transfer: CurlTransfer, _ multi: CurlMulti, completion: @escaping HTTPClient.Completion)
-    {
+    init(_ transfer: CurlTransfer, _ multi: CurlMulti, completion: @escaping HTTPClient.Completion) {
         self.transfer = transfer
         self.multi = multi
         self.completion = completion

@@ -32,8 +32,7 @@ public struct HTTPClientRequest: Sendable {
 
     /// A request with a JSON body.
     public static func json(
-        _ method: HTTPMethod = .post, _ url: String, _ document: JSONValue,
-        timeout: Duration? = .seconds(30)
+        _ method: HTTPMethod = .post, _ url: String, _ document: JSONValue, timeout: Duration? = .seconds(30)
     ) -> HTTPClientRequest {
         HTTPClientRequest(
             method, url, headers: ["Content-Type": "application/json"],

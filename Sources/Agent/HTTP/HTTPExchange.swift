@@ -206,9 +206,7 @@ final class HTTPExchange {
     }
 
     private var contentTooLarge: HTTPResponse {
-        .text(
-            "the request body exceeds the limit of \(daemon.limits.bodyBytes) bytes\n",
-            status: .contentTooLarge)
+        .text("the request body exceeds the limit of \(daemon.limits.bodyBytes) bytes\n", status: .contentTooLarge)
     }
 
     private func headers() -> HTTPHeaders {
@@ -233,14 +231,11 @@ final class HTTPExchange {
 }
 
 private func text(_ start: UnsafePointer<CChar>?, _ count: Int) -> String {
-    String(
-        decoding: UnsafeRawBufferPointer(start: start, count: start == nil ? 0 : count),
-        as: UTF8.self)
+    String(decoding: UnsafeRawBufferPointer(start: start, count: start == nil ? 0 : count), as: UTF8.self)
 }
 
 private func readStream(
-    context: UnsafeMutableRawPointer?, position: UInt64, buffer: UnsafeMutablePointer<CChar>?,
-    capacity: Int
+    context: UnsafeMutableRawPointer?, position: UInt64, buffer: UnsafeMutablePointer<CChar>?, capacity: Int
 ) -> Int {
     guard let context else { return cmicrohttpd_end_with_error() }
     return Unmanaged<HTTPExchange>.fromOpaque(context).takeUnretainedValue()

@@ -72,13 +72,11 @@ public struct HTTPResponse: Sendable {
 
     /// A response with the JSON document on one line.
     public static func json(_ value: JSONValue, status: HTTPStatus = .ok) -> HTTPResponse {
-        HTTPResponse(
-            status, headers: ["Content-Type": "application/json"], body: Array(value.compact.utf8))
+        HTTPResponse(status, headers: ["Content-Type": "application/json"], body: Array(value.compact.utf8))
     }
 
     public static func text(_ text: String, status: HTTPStatus = .ok) -> HTTPResponse {
-        HTTPResponse(
-            status, headers: ["Content-Type": "text/plain; charset=utf-8"], body: Array(text.utf8))
+        HTTPResponse(status, headers: ["Content-Type": "text/plain; charset=utf-8"], body: Array(text.utf8))
     }
 
     /// The body as text. Invalid UTF-8 becomes U+FFFD.

@@ -11,8 +11,7 @@ public final class HTTPResponder {
 
     deinit {
         guard !exchange.isAnswered, !exchange.isEnded else { return }
-        exchange.respond(
-            .text("the handler gave no answer\n", status: .internalServerError))
+        exchange.respond(.text("the handler gave no answer\n", status: .internalServerError))
     }
 
     /// Whether the client has left or was disconnected.

@@ -36,8 +36,7 @@ public final class HTTPServer {
     /// Starts to listen.
     /// - Throws: an error with the address if it cannot be used, for example `EADDRINUSE`.
     public init(
-        _ loop: Loop, listen address: HTTPListenAddress, limits: HTTPServerLimits = .init(),
-        handler: @escaping Handler
+        _ loop: Loop, listen address: HTTPListenAddress, limits: HTTPServerLimits = .init(), handler: @escaping Handler
     ) throws(UVError) {
         daemon = try HTTPDaemon(loop, listen: address, limits: limits, handler: handler)
     }
@@ -83,8 +82,7 @@ final class HTTPDaemon {
     private static let daemonToken: UInt64 = 0
 
     init(
-        _ loop: Loop, listen address: HTTPListenAddress, limits: HTTPServerLimits,
-        handler: @escaping HTTPServer.Handler
+        _ loop: Loop, listen address: HTTPListenAddress, limits: HTTPServerLimits, handler: @escaping HTTPServer.Handler
     ) throws(UVError) {
         self.limits = limits
         self.handler = handler
@@ -109,8 +107,7 @@ final class HTTPDaemon {
                 subject: address.description)
         }
         keptAlive = self
-        sockets.watch(
-            cmicrohttpd_epoll_descriptor(raw), for: SocketSet.readable, token: Self.daemonToken)
+        sockets.watch(cmicrohttpd_epoll_descriptor(raw), for: SocketSet.readable, token: Self.daemonToken)
         sockets.onEvents = { [weak self] in self?.dispatch($0) }
         sockets.onTimeout = { [weak self] in self?.service() }
     }
@@ -203,8 +200,7 @@ private func handleRequest(
     guard let present = exchange.pointee else {
         let daemon = Unmanaged<HTTPDaemon>.fromOpaque(context).takeUnretainedValue()
         let started = HTTPExchange(
-            daemon: daemon, connection: connection, method: String(cString: method),
-            path: String(cString: url))
+            daemon: daemon, connection: connection, method: String(cString: method), path: String(cString: url))
         exchange.pointee = Unmanaged.passRetained(started).toOpaque()
         return started.begin()
     }

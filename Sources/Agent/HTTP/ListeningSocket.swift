@@ -28,8 +28,7 @@ struct ListeningSocket {
     /// The file of a Unix socket.
     private var file: (path: String, identity: FileIdentity?)?
 
-    private static let type = Int32(
-        SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue)
+    private static let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue)
 
     init(_ address: HTTPListenAddress) throws(UVError) {
         let name = address.description
@@ -43,8 +42,7 @@ struct ListeningSocket {
         do {
             // Without this option, a restarted agent could not bind its port while old connections are in TIME_WAIT.
             var yes: Int32 = 1
-            setsockopt(
-                descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
+            setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
             if case .unix(let path, _) = address, Self.isStale(local) { unlink(path) }
             try systemCall("listen on", name) { local.bind(descriptor) }
             if case .unix(let path, let mode) = address {

@@ -1,5 +1,5 @@
-// The addresses of this host. HCCL and gloo need the name of a network interface, but a plan has
-// addresses. So the interface is found by its address.
+// The addresses of this host. HCCL and gloo need the name of a network interface, but a plan has addresses. So the
+// interface is found by its address.
 
 public import Ascend
 import Base

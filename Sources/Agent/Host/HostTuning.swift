@@ -2,8 +2,8 @@
 // a crash the record names every file that was changed. The first value of a file is kept even if the agent changes the
 // file several times. If somebody else has set a value in between, that value is kept instead.
 //
-// Engines outlive agents, and need the settings. So nothing is restored when an agent ends; the command `uninstall` does
-// it.
+// Engines outlive agents, and need the settings. So nothing is restored when an agent ends; the command `uninstall`
+// does it.
 
 import Ascend
 public import Base

@@ -27,8 +27,7 @@ public final class Join {
 extension Collection {
     /// Starts a task for all elements at once. The results have the order of the elements.
     public func gather<Value>(
-        _ task: (Element, @escaping (Value) -> Void) -> Void,
-        then completion: @escaping ([Value]) -> Void
+        _ task: (Element, @escaping (Value) -> Void) -> Void, then completion: @escaping ([Value]) -> Void
     ) {
         var results = [Value?](repeating: nil, count: count)
         let join = Join()
@@ -40,8 +39,7 @@ extension Collection {
 
     /// Starts the task for each element after the task for the previous element has ended.
     public func gatherInTurn<Value>(
-        _ task: @escaping (Element, @escaping (Value) -> Void) -> Void,
-        then completion: @escaping ([Value]) -> Void
+        _ task: @escaping (Element, @escaping (Value) -> Void) -> Void, then completion: @escaping ([Value]) -> Void
     ) {
         guard let first else { return completion([]) }
         task(first) { value in dropFirst().gatherInTurn(task) { completion([value] + $0) } }

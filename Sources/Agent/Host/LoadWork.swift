@@ -1,5 +1,6 @@
-// Tells a load that works from one that hangs. A loader may copy tensors for an hour without a log line, but it cannot do
-// so without reading or touching memory. CPU time proves nothing, because a rank that waits in a collective may spin.
+// Tells a load that works from one that hangs. A loader may copy tensors for an hour without a log line, but it cannot
+// do so without reading or touching memory. CPU time proves nothing, because a rank that waits in a collective may
+// spin.
 
 import Base
 
@@ -50,8 +51,8 @@ public struct ProcessWork: Hashable, Sendable {
 
 /// Compares repeated observations of the processes of one shard.
 public struct LoadWork: Sendable {
-    /// A process that hangs still answers probes and sends heartbeats. So this rate, in bytes per second, does not count.
-    /// Each process is judged alone, because a node has dozens of them.
+    /// A process that hangs still answers probes and sends heartbeats. So this rate, in bytes per second, does not
+    /// count. Each process is judged alone, because a node has dozens of them.
     private static let trickle = 131_072.0
     /// So many bytes above the trickle are progress.
     private static let step = 8_388_608.0
@@ -61,9 +62,7 @@ public struct LoadWork: Sendable {
     public init() {}
 
     /// Whether a process has made progress in the `time` since the last observation.
-    public mutating func saw(_ processes: [ProcessIdentity: ProcessWork], after time: Duration)
-        -> Bool
-    {
+    public mutating func saw(_ processes: [ProcessIdentity: ProcessWork], after time: Duration) -> Bool {
         let before = known
         known = [:]
         var hasMoved = false

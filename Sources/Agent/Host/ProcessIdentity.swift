@@ -46,7 +46,5 @@ extension ProcessIdentity {
     private var holdsNumber: Bool { ProcessEntry(processID: processID)?.identity == self }
 
     /// The kernel's id of this boot; empty if `/proc` is missing.
-    public static let currentBoot: String =
-        ProcFile.text("/proc/sys/kernel/random/boot_id")
-        .map(trimmed) ?? ""
+    public static let currentBoot: String = ProcFile.text("/proc/sys/kernel/random/boot_id").map(trimmed) ?? ""
 }

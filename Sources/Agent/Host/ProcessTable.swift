@@ -49,8 +49,7 @@ public struct ProcessEntry: Hashable, Sendable {
             let startTicks = UInt64(fields[19]), let user = UInt64(fields[11]),
             let system = UInt64(fields[12]), let threads = Int(fields[17])
         else { return nil }
-        identity = ProcessIdentity(
-            processID: processID, startTicks: startTicks, boot: ProcessIdentity.currentBoot)
+        identity = ProcessIdentity(processID: processID, startTicks: startTicks, boot: ProcessIdentity.currentBoot)
         self.parent = parent
         self.session = session
         state = fields[0]
@@ -73,8 +72,7 @@ public struct ProcessEntry: Hashable, Sendable {
         let lists = tasks.compactMap {
             ProcFile.text("/proc/\(processID)/task/\($0.name)/children")
         }
-        return lists.isEmpty
-            ? nil : lists.flatMap { $0.split(separator: " ") }.compactMap { Int32($0) }
+        return lists.isEmpty ? nil : lists.flatMap { $0.split(separator: " ") }.compactMap { Int32($0) }
     }
 
     /// The first word of the command line. For a program that has set its own title, this is the whole title.

@@ -33,8 +33,7 @@ public struct ServiceNotifier: Sendable {
         // If the variable names another process, the watchdog is not for this one.
         let isOurs = take("WATCHDOG_PID").map { Int32($0) == getpid() } ?? true
         return ServiceNotifier(
-            socketPath: path,
-            watchdogInterval: isOurs ? microseconds.map { .microseconds($0) } : nil)
+            socketPath: path, watchdogInterval: isOurs ? microseconds.map { .microseconds($0) } : nil)
     }
 
     /// Sends a message without waiting. The message is lost if systemd does not read.
@@ -42,8 +41,7 @@ public struct ServiceNotifier: Sendable {
     @discardableResult
     public func send(_ message: Message) -> Bool {
         guard let socketPath, let address = Self.address(socketPath) else { return false }
-        let descriptor = socket(
-            AF_UNIX, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+        let descriptor = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
         guard descriptor >= 0 else { return false }
         defer { close(descriptor) }
         let bytes = Array(message.rawValue.utf8)

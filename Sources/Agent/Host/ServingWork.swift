@@ -49,8 +49,7 @@ public struct ServingWork: Sendable {
         defer { hadFileWork = hasFileWork }
         let computes = rate(of: \.seconds) >= Self.busyShare * observation.coreShare
         let compiles = rate { $0.isCompiler ? $0.seconds : 0 } > 0
-        return computes || compiles || hasFileWork && hadFileWork
-            || rate(of: \.memoryBytes) >= Self.memoryRate
+        return computes || compiles || hasFileWork && hadFileWork || rate(of: \.memoryBytes) >= Self.memoryRate
     }
 
     /// Looks at a process and its descendants. This reads /proc, so it may block.
@@ -64,8 +63,7 @@ public struct ServingWork: Sendable {
             // A child of a scheduler has the same name, and does not spin.
             let isChild = tree.contains { $0.processID == entry.parent && $0.name == entry.name }
             if spinning.contains(entry.name), !isChild {
-                process.memoryBytes =
-                    Double(entry.residentPages) * Double(sysconf(Int32(_SC_PAGESIZE)))
+                process.memoryBytes = Double(entry.residentPages) * Double(sysconf(Int32(_SC_PAGESIZE)))
             } else {
                 process.seconds = Double(entry.ticksUsed) / Double(sysconf(Int32(_SC_CLK_TCK)))
             }

@@ -36,8 +36,7 @@ public enum SocketHolder {
         let sockets = rows.filter { row in
             guard row.count > 9, row[9] != "0" else { return false }
             let local = row[1].split(separator: ":").map(String.init)
-            return local.count == 2 && local[1] == port
-                && (addresses?.contains(local[0]) ?? true)
+            return local.count == 2 && local[1] == port && (addresses?.contains(local[0]) ?? true)
         }
         .map { Socket(inode: String($0[9]), isListening: $0[3] == "0A") }
         return sockets.filter(\.isListening) + sockets.filter { !$0.isListening }

@@ -16,21 +16,16 @@ struct SystemHostTuner: Sendable {
         wanted.compactMap { setting in
             let files = files(of: setting)
             guard !files.isEmpty else {
-                return HostDifference(
-                    wanted: setting, found: "no CPU here has a governor", isSettable: false)
+                return HostDifference(wanted: setting, found: "no CPU here has a governor", isSettable: false)
             }
             for file in files {
                 guard let text = text(file) else {
                     guard Files.exists(root.path(file)) else {
-                        return HostDifference(
-                            wanted: setting, found: "this kernel has no \(file)",
-                            isSettable: false)
+                        return HostDifference(wanted: setting, found: "this kernel has no \(file)", isSettable: false)
                     }
-                    return HostDifference(
-                        wanted: setting, found: "\(file) cannot be read", file: file)
+                    return HostDifference(wanted: setting, found: "\(file) cannot be read", file: file)
                 }
-                guard let change = change(of: file, text, for: setting),
-                    let missed = missed(setting, change)
+                guard let change = change(of: file, text, for: setting), let missed = missed(setting, change)
                 else { continue }
                 let found = text.isEmpty ? "empty" : text
                 return HostDifference(wanted: missed, found: "\(file) is \(found)", file: file)
@@ -87,13 +82,10 @@ struct SystemHostTuner: Sendable {
     }
 
     /// The change that the setting needs in that file, whose content is `text`; nil if none.
-    private func change(
-        of file: String, _ text: String, for setting: HostSetting
-    ) -> HostChange? {
+    private func change(of file: String, _ text: String, for setting: HostSetting) -> HostChange? {
         switch setting {
         case .sysctl(_, let value), .governor(let value):
-            return words(text) == words(value)
-                ? nil : .text(file: file, before: text, after: value)
+            return words(text) == words(value) ? nil : .text(file: file, before: text, after: value)
         case .reservedPorts(let wanted):
             let missing = wanted.subtracting(ports(file) ?? PortSet([]))
             return missing.isEmpty ? nil : .ports(file: file, added: missing)

@@ -29,9 +29,7 @@ extension DurableStore {
 
     /// Checks whose directory it is. A new directory gets its log before its identity. So if there is an identity but
     /// no log, the log was lost.
-    static func identify(
-        _ directory: String, node: NodeID, cluster: String, machine: UInt64
-    ) throws -> StateIdentity {
+    static func identify(_ directory: String, node: NodeID, cluster: String, machine: UInt64) throws -> StateIdentity {
         let (path, log) = ("\(directory)/identity", "\(directory)/log")
         let expected = StateIdentity.new(node: node, cluster: cluster, machine: machine)
         guard Files.exists(path) else {
@@ -81,9 +79,7 @@ extension DurableStore {
     }
 
     /// The message about a directory that was made on another machine.
-    static func copyWarning(
-        of directory: String, _ made: StateIdentity, _ now: StateIdentity
-    ) -> String {
+    static func copyWarning(of directory: String, _ made: StateIdentity, _ now: StateIdentity) -> String {
         "\(directory) was made on another machine. It is a copy, or its disk was moved here, or /etc/machine-id of "
             + "this machine has changed. It counts as a new directory (\(now.id), was \(made.id)). Nothing in "
             + "it is deleted. \(made.node) is on probation: its vote does not count fully until it has received "
@@ -93,9 +89,7 @@ extension DurableStore {
     }
 
     /// Reads the log up to its end, or up to an incomplete last write.
-    static func readLog(
-        _ path: String
-    ) throws -> (state: DurableState, repairs: [String]) {
+    static func readLog(_ path: String) throws -> (state: DurableState, repairs: [String]) {
         let bytes = try Files.read(path)
         let recovery = try WriteAheadLog.recover(bytes, path: path)
         let torn = bytes.count - recovery.validByteCount

@@ -78,8 +78,7 @@ public final class DurableStore {
             }
             let log = try writeLog(path, holding: state)
             let store = DurableStore(
-                directory: directory, identity: identity, lock: lock, log: log, state: state,
-                on: loop)
+                directory: directory, identity: identity, lock: lock, log: log, state: state, on: loop)
             return Opened(store: store, state: state, repairs: repairs)
         }
     }
@@ -146,8 +145,7 @@ public final class DurableStore {
 
     /// Runs a job. `completion` is called once, also if the store gives up before the job ends.
     private func run(
-        _ work: @escaping @Sendable () throws(UVError) -> Outcome,
-        completion: @escaping (StorageError?) -> Void
+        _ work: @escaping @Sendable () throws(UVError) -> Outcome, completion: @escaping (StorageError?) -> Void
     ) {
         let begun = loop.now
         let start = WorkStart()
@@ -180,9 +178,7 @@ public final class DurableStore {
     /// Gives up a write that takes too long. Only timer ticks of this process count. If the process was stopped for a
     /// while, the write may have finished in the meantime. Time before a thread starts the job does not count either,
     /// as the disk is not the cause.
-    private func watch(
-        since begun: Instant, _ start: WorkStart, giveUp: @escaping (StorageError) -> Void
-    ) {
+    private func watch(since begun: Instant, _ start: WorkStart, giveUp: @escaping (StorageError) -> Void) {
         var waited = Duration.zero
         slowTimer = loop.every(slowLimit) { [weak self] in
             guard let self else { return }
@@ -199,9 +195,7 @@ public final class DurableStore {
 
     /// The job for one batch. It appends to the log, or writes the log again if the batch has a snapshot. It returns
     /// the file for the next batch.
-    private func prepare(
-        _ requests: [PersistRequest]
-    ) -> @Sendable () throws(UVError) -> Outcome {
+    private func prepare(_ requests: [PersistRequest]) -> @Sendable () throws(UVError) -> Outcome {
         for request in requests { state.apply(request) }
         if requests.contains(where: { $0.snapshot != nil }) {
             recordCount = 1
@@ -279,9 +273,7 @@ extension DurableStore {
     /// refused.
     private func restore(completion: @escaping (StorageError?) -> Void) {
         recordCount = 1
-        let (directory, identity, lock, state) = (
-            self.directory, self.identity, self.lock, self.state
-        )
+        let (directory, identity, lock, state) = (self.directory, self.identity, self.lock, self.state)
         run({
             do throws(StorageError) {
                 let files = try Self.io { try Self.restore(directory, identity, lock, state) }

@@ -34,8 +34,8 @@ public struct StateIdentity: Hashable, Sendable {
 }
 
 extension StateIdentity {
-    /// The format of the whole directory. Increase it with every change that an older agent would misread, such as
-    /// a new kind of entry in the log.
+    /// The format of the whole directory. Increase it with every change that an older agent would misread, such as a
+    /// new kind of entry in the log.
     private static let format = 2
 
     /// The part of the file that every version can read.
@@ -52,9 +52,7 @@ extension StateIdentity {
     }
 
     var file: [UInt8] {
-        let document = Document(
-            format: Self.format, node: node, cluster: cluster, id: id,
-            machine: machine.hexadecimal)
+        let document = Document(format: Self.format, node: node, cluster: cluster, id: id, machine: machine.hexadecimal)
         return Array(document.json.sealed.pretty.utf8)
     }
 
@@ -75,8 +73,7 @@ extension StateIdentity {
         guard let found = try? Document(json: document), found.format == Self.format,
             let machine = UInt64(found.machine, radix: 16)
         else {
-            throw .damaged(
-                path: path, offset: 0, reason: "it is not the identity of a state directory")
+            throw .damaged(path: path, offset: 0, reason: "it is not the identity of a state directory")
         }
         self.init(node: found.node, cluster: found.cluster, id: found.id, machine: machine)
     }

@@ -68,7 +68,8 @@ public enum StorageError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The way from 1.x. The new cluster adopts the engines, as it does after all nodes have lost their disks.
     public static let upgradeSteps = """
         These steps keep the engines serving:
-          1. Ask an agent of 1.x: `glm-agent deployment --with-secrets`. Put these settings into agent.yaml on all nodes.
+          1. Ask an agent of 1.x: `glm-agent deployment --with-secrets`. \
+        Put these settings into agent.yaml on all nodes.
              `nodes` must list exactly the members. Remove `join: true` wherever the node has the secret of the cluster.
           2. When no change is under way, on all nodes: systemctl stop glm-agent
           3. On all nodes, rename `consensus` in the state directory to `consensus.1`. Keep all other files.

@@ -44,16 +44,13 @@ enum WriteAheadLog {
     /// A whole log file with the state as its only record. A log begins like this, and again after each snapshot.
     static func file(holding state: DurableState) -> [UInt8] {
         let request = PersistRequest(
-            token: PersistToken(0), snapshot: state.snapshot, entries: state.entries,
-            hardState: state.hardState)
+            token: PersistToken(0), snapshot: state.snapshot, entries: state.entries, hardState: state.hardState)
         return magic + frame(request, sequence: 0)
     }
 
     /// Reads a log file up to its end or to an incomplete last write.
     /// - Throws: ``StorageError/damaged(path:offset:reason:)`` if acknowledged data is damaged.
-    static func recover(
-        _ bytes: [UInt8], path: String
-    ) throws(StorageError) -> Recovery {
+    static func recover(_ bytes: [UInt8], path: String) throws(StorageError) -> Recovery {
         guard bytes.starts(with: magic) else {
             throw .damaged(path: path, offset: 0, reason: "it does not have the header of a log")
         }
@@ -64,15 +61,13 @@ enum WriteAheadLog {
             do {
                 request = try WriteAheadLogRecord(decoding: Array(body.dropLast())).request
             } catch {
-                throw .damaged(
-                    path: path, offset: offset, reason: "the record cannot be read: \(error)")
+                throw .damaged(path: path, offset: offset, reason: "the record cannot be read: \(error)")
             }
             let isWhole =
                 body.last == end && recovery.state.applyIfFitting(request)
                 && recovery.state.hardState.term >= recovery.state.lastTerm
             guard isWhole else {
-                throw .damaged(
-                    path: path, offset: offset, reason: "the record does not follow the last one")
+                throw .damaged(path: path, offset: offset, reason: "the record does not follow the last one")
             }
             recovery.recordCount += 1
             recovery.validByteCount = body.endIndex
@@ -100,9 +95,7 @@ enum WriteAheadLog {
         guard headerCRC == CRC32C.checksum(rest.prefix(headerByteCount - 4)) else {
             // The length is unknown, but the record must end after its header.
             if isUnwritten(rest.dropFirst(headerByteCount)) { return nil }
-            throw .damaged(
-                path: path, offset: offset,
-                reason: "the checksum of the record's header does not match")
+            throw .damaged(path: path, offset: offset, reason: "the checksum of the record's header does not match")
         }
         guard sequence == recovery.recordCount else {
             throw .damaged(
@@ -113,8 +106,7 @@ enum WriteAheadLog {
         guard body.count == length else { return nil }
         guard bodyCRC == CRC32C.checksum(body) else {
             if isUnwritten(bytes[max(body.startIndex, body.endIndex - 1)...]) { return nil }
-            throw .damaged(
-                path: path, offset: offset, reason: "the checksum of the record does not match")
+            throw .damaged(path: path, offset: offset, reason: "the checksum of the record does not match")
         }
         return body
     }

@@ -48,8 +48,7 @@ public final class NodeIdentity {
         let name = X509_get_subject_name(certificate)
         guard X509_set_version(certificate, Int(X509_VERSION_3)) == 1,
             ASN1_INTEGER_set(X509_get_serialNumber(certificate), time) == 1,
-            X509_NAME_add_entry_by_NID(name, NID_commonName, MBSTRING_UTF8, node.name, -1, -1, 0)
-                == 1,
+            X509_NAME_add_entry_by_NID(name, NID_commonName, MBSTRING_UTF8, node.name, -1, -1, 0) == 1,
             X509_set_issuer_name(certificate, name) == 1,
             X509_time_adj_ex(X509_getm_notBefore(certificate), -1, 0, &time) != nil,
             X509_time_adj_ex(X509_getm_notAfter(certificate), 30, 0, &time) != nil,
@@ -67,8 +66,7 @@ extension NodeKey {
     fileprivate init?(_ raw: OpaquePointer?) {
         var bytes = [UInt8](repeating: 0, count: 32)
         var count = bytes.count
-        guard raw != nil, EVP_PKEY_get_id(raw) == NID_ED25519,
-            EVP_PKEY_get_raw_public_key(raw, &bytes, &count) == 1
+        guard raw != nil, EVP_PKEY_get_id(raw) == NID_ED25519, EVP_PKEY_get_raw_public_key(raw, &bytes, &count) == 1
         else { return nil }
         self.init(hexadecimal(bytes))
     }
@@ -79,8 +77,7 @@ extension KeyedNode {
     init?(certificate: OpaquePointer?) {
         var name = [CChar](repeating: 0, count: 256)
         guard let certificate, let key = NodeKey(X509_get0_pubkey(certificate)) else { return nil }
-        let count = X509_NAME_get_text_by_NID(
-            X509_get_subject_name(certificate), NID_commonName, &name, 256)
+        let count = X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, &name, 256)
         let bytes = name.prefix(max(0, Int(count))).map { UInt8(bitPattern: $0) }
         self.init(NodeID(String(decoding: bytes, as: UTF8.self)), key: key)
     }

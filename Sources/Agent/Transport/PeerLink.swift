@@ -41,8 +41,7 @@ final class PeerLink {
     private var unreported: (reason: PeerCloseReason, instance: UInt64)?
 
     init(
-        _ node: NodeID, at endpoint: Endpoint, _ local: LocalEnd, seed: UInt64,
-        onEvent: @escaping (PeerEvent) -> Void
+        _ node: NodeID, at endpoint: Endpoint, _ local: LocalEnd, seed: UInt64, onEvent: @escaping (PeerEvent) -> Void
     ) {
         self.node = node
         self.endpoint = endpoint
@@ -87,8 +86,7 @@ final class PeerLink {
             if let refusal = hello.refusal {
                 stream.close()
                 return dialFailed(
-                    refusal.isDuplicate
-                        ? .duplicate(because: refusal.reason) : .refused(because: refusal.reason))
+                    refusal.isDuplicate ? .duplicate(because: refusal.reason) : .refused(because: refusal.reason))
             }
             adopt(stream, hello, answer: nil)
         case .ended(let reason):
@@ -126,18 +124,14 @@ final class PeerLink {
         onEvent(
             .dialFailed(
                 node,
-                isProven
-                    ? reason
-                    : .lost(
-                        because: "the peer closed the connection without an answer to the hello")
+                isProven ? reason : .lost(because: "the peer closed the connection without an answer to the hello")
             ))
     }
 
     /// Schedules the next dial. The pause counts from the start of the last dial. After a dial that timed out, the next
     /// one starts at once, so that a healed network is noticed soon.
     private func dialLater() {
-        let pause = local.configuration.redial.delay(
-            attempt: min(failuresInARow, 16), using: &generator)
+        let pause = local.configuration.redial.delay(attempt: min(failuresInARow, 16), using: &generator)
         retry?.arm(at: dialBegan + pause)
     }
 
@@ -191,24 +185,17 @@ final class PeerLink {
         let advice = "probably a state directory or a configuration was copied. Stop one of the two"
         if hello.isEarlier(than: held) {
             onEvent(
-                .contested(
-                    node,
-                    "two agents run as \(node): the one that started later is disconnected; \(advice)"
-                ))
-            replace(
-                current, because: .agentGone(because: "an agent with this name was started earlier")
-            )
+                .contested(node, "two agents run as \(node): the one that started later is disconnected; \(advice)"))
+            replace(current, because: .agentGone(because: "an agent with this name was started earlier"))
             return use(stream, answer: answer, silently: false)
         }
-        let text =
-            "two agents run as \(node): the one that started later, at \(stream.address), is rejected"
+        let text = "two agents run as \(node): the one that started later, at \(stream.address), is rejected"
         onEvent(.contested(node, "\(text); \(advice)"))
         let reason =
             "\(local.configuration.node) is connected to an agent of node \(node) at \(current.address) that was "
             + "started earlier"
         stream.refuse(
-            answering: self.hello(
-                naming: hello.stream, refusal: Hello.Refusal(isDuplicate: true, reason: reason)))
+            answering: self.hello(naming: hello.stream, refusal: Hello.Refusal(isDuplicate: true, reason: reason)))
         if answer == nil { dialLater() }
     }
 
@@ -263,8 +250,7 @@ final class PeerLink {
     }
 
     private func ended(_ stream: PeerStream, _ reason: PeerCloseReason) {
-        guard retiring.removeValue(forKey: ObjectIdentifier(stream)) == nil, stream === current
-        else { return }
+        guard retiring.removeValue(forKey: ObjectIdentifier(stream)) == nil, stream === current else { return }
         current = nil
         endedStream = stream.name
         if let opened = stream.openedAt, local.loop.now - opened > .seconds(1) {

@@ -61,8 +61,7 @@ final class PeerStream {
         ownHello = hello
         session = try TLSSession(local.tls, .client, at: local.loop.wallTime)
         connection = try StreamConnection.connect(
-            loop, to: .tcp(endpoint), from: configuration.sourceHost,
-            within: configuration.dialLimit
+            loop, to: .tcp(endpoint), from: configuration.sourceHost, within: configuration.dialLimit
         ) { [weak self] in self?.handle($0) }
     }
 
@@ -104,8 +103,7 @@ final class PeerStream {
     private func refusal(as node: NodeID, knows: ([UInt8]) -> Bool) -> String? {
         guard let peer = session.peer else { return "it has shown no certificate" }
         guard peer.node == node else {
-            return
-                "\(address.host) has the certificate of \(peer.node), not of \(node); correct the node list"
+            return "\(address.host) has the certificate of \(peer.node), not of \(node); correct the node list"
         }
         let secrets = secrets(for: node)
         return local.credentials[node, default: Credential()].refusal(
@@ -245,9 +243,7 @@ final class PeerStream {
     /// Delivers the complete frames that have arrived.
     func deliverFrames() {
         do throws(PlainError) {
-            while state == .awaitingHello || state == .open || state == .retiring,
-                let payload = try decoder.next()
-            {
+            while state == .awaitingHello || state == .open || state == .retiring, let payload = try decoder.next() {
                 deliver(payload)
             }
         } catch {
@@ -279,8 +275,7 @@ final class PeerStream {
         case (.open, .reset) where loop.now - lastHeard < configuration.unacknowledgedLimit / 2:
             .agentGone(because: close.description)
         case (.awaitingHello, .endOfStream) where ownHello != nil: .secretRefused
-        case (.securing, .endOfStream), (.securing, .reset), (.awaitingHello, .endOfStream),
-            (.awaitingHello, .reset):
+        case (.securing, .endOfStream), (.securing, .reset), (.awaitingHello, .endOfStream), (.awaitingHello, .reset):
             .lost(because: "\(close) during the handshake")
         default: .lost(because: close.description)
         }

@@ -33,10 +33,7 @@ public final class PeerTransport {
     ///   - configuration: the peers and the settings.
     ///   - onEvent: called with every event.
     /// - Throws: an error if the configuration contradicts itself or the address cannot be used.
-    public init(
-        _ loop: Loop, _ configuration: TransportConfiguration,
-        onEvent: @escaping (PeerEvent) -> Void
-    ) throws {
+    public init(_ loop: Loop, _ configuration: TransportConfiguration, onEvent: @escaping (PeerEvent) -> Void) throws {
         local = try LocalEnd(loop, configuration)
         self.onEvent = onEvent
         listener = try StreamListener(loop, on: configuration.listen) { [weak self] in
@@ -94,9 +91,7 @@ public final class PeerTransport {
     /// Replaces the list of peers. Unchanged peers keep their streams. The stream of a removed peer is closed and
     /// reported. Peers that are only in `accepting` may connect but are not dialled.
     /// - Throws: an error if an address is invalid. Nothing changes then.
-    public func setPeers(
-        _ peers: [NodeID: Endpoint], accepting: [NodeID: Endpoint] = [:]
-    ) throws {
+    public func setPeers(_ peers: [NodeID: Endpoint], accepting: [NodeID: Endpoint] = [:]) throws {
         let wanted = try configuration.canonical(peers.merging(accepting) { peer, _ in peer })
         hosts = Set(wanted.values.map(\.host))
         for (node, link) in links.sorted(by: { $0.key < $1.key })
@@ -151,8 +146,7 @@ public final class PeerTransport {
         let host = connection.peerEndpoint?.host ?? ""
         guard mayBeginHandshake(host) else {
             connection.close()
-            return warn(
-                "rejected a connection from \(host): too many in one second", about: "flood")
+            return warn("rejected a connection from \(host): too many in one second", about: "flood")
         }
         if halfOpen.count >= configuration.halfOpenLimit {
             // A flood from one host or from unknown hosts must not displace the handshakes of other peers.
@@ -195,35 +189,28 @@ public final class PeerTransport {
 
     private func reject(_ stream: PeerStream, _ why: String, answering hello: Hello? = nil) {
         halfOpen.removeAll { $0 === stream }
-        warn(
-            "rejected a connection from \(stream.address): \(why.printable)",
-            about: stream.address.host)
+        warn("rejected a connection from \(stream.address): \(why.printable)", about: stream.address.host)
         guard let hello else { return stream.abandon() }
         let refusal = Hello.Refusal(isDuplicate: false, reason: why)
-        stream.refuse(
-            answering: local.hello(to: hello.node, stream: hello.stream, ended: 0, refusal: refusal)
-        )
+        stream.refuse(answering: local.hello(to: hello.node, stream: hello.stream, ended: 0, refusal: refusal))
     }
 
     /// Why a peer with the right key or secret must be refused; nil if it may connect.
     private func refusal(to hello: Hello, from host: String) -> String? {
         guard hello.version == Hello.currentVersion else {
-            return "node \(hello.node) uses version \(hello.version) of the protocol, not "
-                + "\(Hello.currentVersion)"
+            return "node \(hello.node) uses version \(hello.version) of the protocol, not " + "\(Hello.currentVersion)"
         }
         guard hello.cluster == configuration.cluster else {
             return "it belongs to cluster \(hello.cluster)"
         }
         guard hello.target == configuration.node else {
-            return "node \(hello.node) expects node \(hello.target) at this address; correct its "
-                + "node list"
+            return "node \(hello.node) expects node \(hello.target) at this address; correct its " + "node list"
         }
         guard let link = links[hello.node] else {
             return "node \(hello.node) is not in the node list"
         }
         guard host == link.endpoint.host else {
-            return
-                "node \(hello.node) connects from \(host), but the node list has \(link.endpoint.host)"
+            return "node \(hello.node) connects from \(host), but the node list has \(link.endpoint.host)"
         }
         return nil
     }

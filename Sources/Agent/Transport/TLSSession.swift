@@ -67,8 +67,7 @@ final class TLSSession {
     /// - Throws: an error if OpenSSL has no memory.
     init(_ context: TLSContext, _ side: Side, at now: WallTime) throws(PlainError) {
         try context.renewCertificate(at: now)
-        guard let ssl = SSL_new(context.raw), let incoming = BIO_new(BIO_s_mem()),
-            let outgoing = BIO_new(BIO_s_mem())
+        guard let ssl = SSL_new(context.raw), let incoming = BIO_new(BIO_s_mem()), let outgoing = BIO_new(BIO_s_mem())
         else { throw PlainError(openSSL: "create a TLS session") }
         self.context = context
         self.side = side
@@ -109,8 +108,7 @@ final class TLSSession {
         var exported = [UInt8](repeating: 0, count: 32)
         var proof = [UInt8](repeating: 0, count: 32)
         let isMade =
-            SSL_export_keying_material(
-                ssl, &exported, 32, label, label.utf8.count, cluster, cluster.count, 1) == 1
+            SSL_export_keying_material(ssl, &exported, 32, label, label.utf8.count, cluster, cluster.count, 1) == 1
             && HMAC(EVP_sha256(), secret, Int32(secret.count), exported, 32, &proof, nil) != nil
         invariant(isMade, "OpenSSL makes no proof for an open session")
         return proof

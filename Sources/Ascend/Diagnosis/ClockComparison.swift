@@ -21,9 +21,7 @@ public struct ClockComparison: Hashable, Sendable {
         func span(at now: Instant) -> TimeSpan {
             let age = max(0, (now - at).nanoseconds / 1000)
             let drift = age / 1_000_000 * ClockComparison.driftPartsPerMillion
-            return TimeSpan(
-                earliest: ahead.earliest.addingClamped(-drift),
-                latest: ahead.latest.addingClamped(drift))
+            return TimeSpan(earliest: ahead.earliest.addingClamped(-drift), latest: ahead.latest.addingClamped(drift))
         }
     }
 
@@ -39,16 +37,12 @@ public struct ClockComparison: Hashable, Sendable {
     public init() {}
 
     /// Records that a ping was sent. An earlier unanswered ping to the same node is forgotten.
-    public mutating func asked(
-        _ node: NodeID, _ sequence: UInt64, at now: Instant, wall: WallTime
-    ) {
+    public mutating func asked(_ node: NodeID, _ sequence: UInt64, at now: Instant, wall: WallTime) {
         open[node] = Question(sequence: sequence, at: now, wall: wall)
     }
 
     /// Records the answer to the ping with that sequence number, and the other node's clock.
-    public mutating func answered(
-        _ node: NodeID, _ sequence: UInt64, clock: WallTime, at now: Instant
-    ) {
+    public mutating func answered(_ node: NodeID, _ sequence: UInt64, clock: WallTime, at now: Instant) {
         guard let question = open[node], question.sequence == sequence, now >= question.at else {
             return
         }
@@ -57,8 +51,7 @@ public struct ClockComparison: Hashable, Sendable {
         // The other node sends its clock in whole milliseconds, rounded down. This adds an error of one millisecond in
         // each direction.
         let ahead = microseconds(clock).subtractingClamped(microseconds(question.wall))
-        let span = TimeSpan(
-            earliest: ahead.subtractingClamped(trip + 1000), latest: ahead.addingClamped(1000))
+        let span = TimeSpan(earliest: ahead.subtractingClamped(trip + 1000), latest: ahead.addingClamped(1000))
         // An older answer that contradicts this one shows that one of the clocks was set since.
         samples[node]?.removeAll { sample in
             let old = sample.span(at: now)

@@ -22,8 +22,7 @@ public enum Diagnoser {
     ///   - hasServed: whether the group has served, even if no log says so.
     /// - Returns: the diagnosis, or nil if no finding can explain a failure.
     public static func diagnose(
-        _ findings: [RankFinding], nodes: [NodeID], addresses: AddressBook = [:],
-        hasServed: Bool = false
+        _ findings: [RankFinding], nodes: [NodeID], addresses: AddressBook = [:], hasServed: Bool = false
     ) -> FailureDiagnosis? {
         let sorted = findings.withoutSurvived.sorted { key($0) < key($1) }
         let errors = sorted.filter { $0.role != .noise }
@@ -33,8 +32,7 @@ public enum Diagnoser {
         }
         let relevant = relevant(errors.filter { $0.role != .hint })
         let candidates = relevant.filter { $0.role != .consequence }
-        let strongest = first(of: candidates.isEmpty ? relevant : candidates)
-            .map { narrowed($0, among: candidates) }
+        let strongest = first(of: candidates.isEmpty ? relevant : candidates).map { narrowed($0, among: candidates) }
         guard let first = hint(instead: strongest, among: errors) ?? strongest else { return nil }
         let blamed =
             blamed(by: first, relevant, nodes: nodes, addresses: addresses)
@@ -51,8 +49,7 @@ public enum Diagnoser {
             context.frames = sampledFrames(beside: first, among: errors)
         }
         let asked = FailureKind.named(first.finding.kind).hostFacts
-        context.host = sorted.filter { $0.rank == rank && asked.contains($0.finding.kind) }
-            .map(\.finding.line)
+        context.host = sorted.filter { $0.rank == rank && asked.contains($0.finding.kind) }.map(\.finding.line)
         context.hasOutOfMemoryKill = sorted.contains {
             $0.rank == rank && $0.finding.kind == FailureKind.Fact.kills.rawValue
                 && asked.contains($0.finding.kind) && $0.finding.count > 0
@@ -68,8 +65,7 @@ public enum Diagnoser {
 
     /// A rank that serves on reports one problem in many ways. The entry that stands first in the table is the most
     /// special one, even if its line came later.
-    private static func narrowed(_ first: RankFinding, among findings: [RankFinding]) -> RankFinding
-    {
+    private static func narrowed(_ first: RankFinding, among findings: [RankFinding]) -> RankFinding {
         func isOfService(_ seen: RankFinding) -> Bool {
             let kind = FailureKind.named(seen.finding.kind)
             return seen.rank == first.rank && kind.isSeenAlive && !kind.isGeneral
@@ -79,9 +75,7 @@ public enum Diagnoser {
     }
 
     /// The last hint of a process that has ended by itself without another error, or of an engine that hangs.
-    private static func hint(instead first: RankFinding?, among errors: [RankFinding])
-        -> RankFinding?
-    {
+    private static func hint(instead first: RankFinding?, among errors: [RankFinding]) -> RankFinding? {
         let hints = errors.filter { $0.role == .hint }
         guard let first else {
             return hints.last { FailureKind.named($0.finding.kind).isSeenAlive }
@@ -112,9 +106,7 @@ public enum Diagnoser {
     }
 
     /// Where py-spy found a scheduler of the same rank. SGLang logs that before or after the line of its watchdog.
-    private static func sampledFrames(beside first: RankFinding, among errors: [RankFinding])
-        -> [String]
-    {
+    private static func sampledFrames(beside first: RankFinding, among errors: [RankFinding]) -> [String] {
         errors.first {
             $0.rank == first.rank && $0.finding.kind == FailureKind.stackDump.id
                 && (isShortlyBefore($0, first) || isShortlyBefore(first, $0))
@@ -122,8 +114,7 @@ public enum Diagnoser {
     }
 
     private static func isShortlyBefore(_ one: RankFinding, _ other: RankFinding) -> Bool {
-        one.time.earliest <= other.time.latest
-            && one.time.latest >= other.time.earliest.subtractingClamped(fatalWithin)
+        one.time.earliest <= other.time.latest && one.time.latest >= other.time.earliest.subtractingClamped(fatalWithin)
     }
 
     /// Removes findings that are much older than the end of the first process.
@@ -139,8 +130,7 @@ public enum Diagnoser {
             if seen.isEnd {
                 return !findings.contains { $0.rank == seen.rank && explains($0, seen) }
             }
-            guard FailureKind.named(seen.finding.kind).isSurvivable, let end = ends[seen.rank]
-            else { return true }
+            guard FailureKind.named(seen.finding.kind).isSurvivable, let end = ends[seen.rank] else { return true }
             return seen.time.latest >= end.subtractingClamped(fatalWithin)
         }
     }
@@ -189,8 +179,7 @@ public enum Diagnoser {
         // Of equal elements, `min` returns the first, which is the earliest.
         guard let best = sorted.min(by: { weight($0) < weight($1) }) else { return nil }
         let equal = sorted.filter {
-            $0.rank == best.rank && weight($0) == weight(best)
-                && $0.time.earliest <= best.time.latest
+            $0.rank == best.rank && weight($0) == weight(best) && $0.time.earliest <= best.time.latest
         }
         return equal.min { place($0) < place($1) }
     }
@@ -199,12 +188,9 @@ public enum Diagnoser {
         FaultTable.standard.place(of: seen.finding.kind)
     }
 
-    private static func tiedRanks(
-        of first: RankFinding, among candidates: [RankFinding]
-    ) -> [NodeRank] {
+    private static func tiedRanks(of first: RankFinding, among candidates: [RankFinding]) -> [NodeRank] {
         let tiedRanks = candidates.filter {
-            $0.rank != first.rank && weight($0) == weight(first)
-                && $0.time.earliest <= first.time.latest
+            $0.rank != first.rank && weight($0) == weight(first) && $0.time.earliest <= first.time.latest
         }
         return Set(tiedRanks.map(\.rank)).sorted()
     }
@@ -215,10 +201,7 @@ public enum Diagnoser {
 
     /// A sort key that is different for different findings, so the order is always the same.
     private static func key(_ seen: RankFinding) -> (Int64, Int, Int, String, String) {
-        (
-            seen.time.earliest, seen.rank.value, seen.finding.position, seen.finding.kind,
-            seen.finding.line
-        )
+        (seen.time.earliest, seen.rank.value, seen.finding.position, seen.finding.kind, seen.finding.line)
     }
 
     // MARK: - Blamed ranks
@@ -232,24 +215,22 @@ public enum Diagnoser {
     /// The rank that a witness blames. The line of the witness itself may not name a rank. Then another line of the
     /// same kind, or of another witness, may name it.
     private static func blamed(
-        by first: RankFinding, _ relevant: [RankFinding], nodes: [NodeID],
-        addresses: AddressBook
+        by first: RankFinding, _ relevant: [RankFinding], nodes: [NodeID], addresses: AddressBook
     ) -> Blamed? {
         guard first.role == .witness else { return nil }
         let naming = relevant.filter { $0.role == .witness && $0.finding.accused != nil }
         let own = naming.first { $0.rank == first.rank && $0.finding.kind == first.finding.kind }
         guard let accused = (own ?? naming.first)?.finding.accused,
-            let rank = accused.nodeRank.map({ NodeRank($0) })
-                ?? accused.address.flatMap({ addresses[$0] }),
+            let rank = accused.nodeRank.map({ NodeRank($0) }) ?? accused.address.flatMap({ addresses[$0] }),
             nodes.indices.contains(rank.value)
         else { return nil }
         return Blamed(rank: rank, node: nodes[rank.value], accused: accused)
     }
 
-    /// The rank for which a witness has waited during the load: the one that is furthest behind and did not wait itself.
+    /// The rank for which a witness has waited during the load: the one that is furthest behind and did not wait
+    /// itself.
     private static func late(
-        for first: RankFinding, _ relevant: [RankFinding], nodes: [NodeID],
-        phases: [NodeRank: LoadingProgress.Phase]
+        for first: RankFinding, _ relevant: [RankFinding], nodes: [NodeID], phases: [NodeRank: LoadingProgress.Phase]
     ) -> Blamed? {
         guard FailureKind.named(first.finding.kind).isWait, !phases.values.contains(.ready),
             let own = first.finding.context.phase ?? phases[first.rank]
@@ -262,9 +243,7 @@ public enum Diagnoser {
             phases[rank].map { $0 < min(own, .graphs) } ?? (own == .meeting)
         }
         return behind.min { phases[$0] ?? .meeting < phases[$1] ?? .meeting }.map {
-            Blamed(
-                rank: $0, node: nodes[$0.value],
-                accused: Accused(worldRanks: [], nodeRank: $0.value))
+            Blamed(rank: $0, node: nodes[$0.value], accused: Accused(worldRanks: [], nodeRank: $0.value))
         }
     }
 

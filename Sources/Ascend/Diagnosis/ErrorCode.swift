@@ -1,6 +1,6 @@
 // Finds the error codes of CANN in a log line, including codes that are in no table. A code has one of two forms: a
-// letter code such as EI0006 or E39999, or a number of six digits. Lines contain other numbers too, so a number counts only after
-// a text such as `error code is`.
+// letter code such as EI0006 or E39999, or a number of six digits. Lines contain other numbers too, so a number counts
+// only after a text such as `error code is`.
 
 enum ErrorCode {
     /// Whether it is a letter code such as `EI0006`.
@@ -28,8 +28,7 @@ enum ErrorCode {
         case 6:
             // The first digit is the class: 1 wrong use, 2 resources, 5 internal errors.
             let isClass = "125".utf8.contains(line[digits.lowerBound])
-            guard isClass, !(next?.isLetter ?? false), isCalledCode(line[..<digits.lowerBound])
-            else { return nil }
+            guard isClass, !(next?.isLetter ?? false), isCalledCode(line[..<digits.lowerBound]) else { return nil }
             return String(decoding: line[digits], as: UTF8.self)
         case 4, 5:
             let start = digits.upperBound - 6
@@ -46,9 +45,7 @@ enum ErrorCode {
     /// Whether the text before a number introduces a code: `error code is `, `ret[`, `errorCode=`.
     private static func isCalledCode(_ text: ArraySlice<UInt8>) -> Bool {
         func trimmed(_ text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-            text.prefix(
-                (text.lastIndex { !" =:[(".utf8.contains($0) } ?? text.startIndex - 1) + 1
-                    - text.startIndex)
+            text.prefix((text.lastIndex { !" =:[(".utf8.contains($0) } ?? text.startIndex - 1) + 1 - text.startIndex)
         }
         var rest = trimmed(text)
         if rest.suffix(3).elementsEqual(" is".utf8) { rest = trimmed(rest.dropLast(3)) }

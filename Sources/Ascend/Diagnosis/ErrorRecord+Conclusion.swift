@@ -60,8 +60,7 @@ extension ErrorRecord {
         }
         let own = known.first { $0.line == exception && $0.kind.role != .wrapper }
         let earlier = known.first { found in
-            found.kind.role == .consequence
-                && (form == .abort || parts.contains { $0.lines.first == found.line })
+            found.kind.role == .consequence && (form == .abort || parts.contains { $0.lines.first == found.line })
         }
         if let found = decisive ?? own ?? best(.wrapper) ?? earlier {
             return (found.kind, found.line)
@@ -91,8 +90,7 @@ extension ErrorRecord {
         let part =
             earlier.first { $0.lines.contains { $0 == known } }
             ?? earlier.first { $0.lines.first?.text.contains("ExceptionGroup") == false }
-        guard let part, let line = part.lines.first(where: { $0 == known }) ?? part.lines.first
-        else { return nil }
+        guard let part, let line = part.lines.first(where: { $0 == known }) ?? part.lines.first else { return nil }
         let text = line.text.shortened(to: LogFinding.lineLimit - 200)
         return text + (part.frames.first.map { ", at \($0)" } ?? "")
     }

@@ -28,8 +28,7 @@ struct ErrorRecord: Hashable, Sendable {
         /// first three lines of its report. Newer errors follow in the same report, without a time of their own.
         fileprivate mutating func removeSurvivedReports() {
             while let start = lines.dropFirst().firstIndex(where: \.isSurvived) {
-                let end =
-                    lines[(start + 1)...].firstIndex { $0.source.prefix != nil } ?? lines.count
+                let end = lines[(start + 1)...].firstIndex { $0.source.prefix != nil } ?? lines.count
                 let old = lines[start..<end].prefix(3).compactMap(\.kind).first {
                     !$0.isGeneral && $0.role != .noise
                 }

@@ -68,9 +68,7 @@ public struct FailureDiagnosis: Codable, Hashable, Sendable {
         /// The time after the first failure. It is negative if this line was written earlier or the clocks differ.
         public let milliseconds: Int64
 
-        public init(
-            rank: NodeRank, node: NodeID, kind: String, line: String, milliseconds: Int64
-        ) {
+        public init(rank: NodeRank, node: NodeID, kind: String, line: String, milliseconds: Int64) {
             self.rank = rank
             self.node = node
             self.kind = kind
@@ -146,15 +144,14 @@ public struct FailureDiagnosis: Codable, Hashable, Sendable {
         return known.isGuess || context.phase == .ready ? .mayHeal : known.outlook
     }
 
-    /// Whether the failure came from outside of the engine, so that it says nothing about the next start. A kill for lack
-    /// of memory is no accident.
+    /// Whether the failure came from outside of the engine, so that it says nothing about the next start. A kill for
+    /// lack of memory is no accident.
     public var isAccident: Bool {
         let outside: [FailureKind] = [
             .ended, .ended(bySignal: 9), .named("child-killed"), .stopped, .schedulerLost,
             .nodeLost, .agentAway, .notServing,
         ]
-        return outside.contains { $0.id == kind }
-            && !context.hasOutOfMemoryKill
+        return outside.contains { $0.id == kind } && !context.hasOutOfMemoryKill
     }
 
     /// Equal for two generations that show the same failure. Times, pids, addresses, ranks and nodes do not count.
@@ -184,7 +181,6 @@ public struct FailureDiagnosis: Codable, Hashable, Sendable {
         guard marginMilliseconds < 3_600_000 else {
             return " (or \(others): the lines have no times)"
         }
-        return " (or \(others): the times are known only within "
-            + "±\(marginMilliseconds) ms)"
+        return " (or \(others): the times are known only within " + "±\(marginMilliseconds) ms)"
     }
 }

@@ -120,8 +120,7 @@ public struct FailureKind: Hashable, Sendable {
         func holds(for text: String, phase: LoadingProgress.Phase?) -> Bool {
             switch self {
             case .number(let number, let ranges):
-                number.value(in: text).map { value in ranges.contains { $0.contains(value) } }
-                    ?? false
+                number.value(in: text).map { value in ranges.contains { $0.contains(value) } } ?? false
             case .phase(let phases): phases.contains { $0 == phase }
             case .text(let parts):
                 PatternSet(parts.map { ($0, true) }).first(in: Array(text.utf8)) != nil
@@ -140,9 +139,7 @@ public struct FailureKind: Hashable, Sendable {
     }
 
     /// The kind with that ID, with the meaning that the line and its context select.
-    public static func named(
-        _ id: String, saying line: String, in context: LogContext = LogContext()
-    ) -> FailureKind {
+    public static func named(_ id: String, saying line: String, in context: LogContext = LogContext()) -> FailureKind {
         var kind = named(id)
         let text = ([line] + context.texts).joined(separator: "\n")
         let variant = kind.variants.first { variant in
@@ -155,8 +152,7 @@ public struct FailureKind: Hashable, Sendable {
         }
         // A rank that waits for another one stands in code that has no fault.
         guard [.unknown, .wrapper].contains(kind.role) || id == "request-failed",
-            let feature = context.frames.compactMap(FaultTable.standard.feature)
-                .min(by: { $0.place < $1.place })
+            let feature = context.frames.compactMap(FaultTable.standard.feature).min(by: { $0.place < $1.place })
         else { return kind }
         kind.meaning += ". The frames show \(feature.title): \(feature.meaning)"
         kind.remedy += ". To avoid that code, \(feature.remedy)"
@@ -173,8 +169,7 @@ public struct FailureKind: Hashable, Sendable {
 
     /// The kind with that ID or error code. Nil if there is none.
     public static func explaining(_ code: String) -> FailureKind? {
-        FaultTable.standard.kind(named: code)
-            ?? FaultTable.standard.kind(withCode: code.uppercased())
+        FaultTable.standard.kind(named: code) ?? FaultTable.standard.kind(withCode: code.uppercased())
     }
 
     /// A process ended, and its exit status is unknown.

@@ -6,8 +6,7 @@ import YAML
 /// All kinds of failures. A log line belongs to the first kind with a matching text or code.
 public struct FaultTable: Sendable {
     /// The table that is built into the program.
-    public static let standard = FaultTable(
-        String(decoding: PackageResources.faults_yaml, as: UTF8.self))
+    public static let standard = FaultTable(String(decoding: PackageResources.faults_yaml, as: UTF8.self))
 
     public let kinds: [FailureKind]
     /// The mistakes in the file. A kind with a mistake is left out.
@@ -31,8 +30,7 @@ public struct FaultTable: Sendable {
             kinds = []
             mistakes = error.diagnostics.map(\.description)
         }
-        places = Dictionary(
-            kinds.enumerated().map { ($1.id, $0) }, uniquingKeysWith: { first, _ in first })
+        places = Dictionary(kinds.enumerated().map { ($1.id, $0) }, uniquingKeysWith: { first, _ in first })
         codes = Dictionary(
             kinds.enumerated().flatMap { place, kind in kind.codes.map { ($0, place) } },
             uniquingKeysWith: { first, _ in first })
@@ -40,8 +38,7 @@ public struct FaultTable: Sendable {
             kinds.enumerated().flatMap { place, kind in
                 (kind.patterns + kind.codes.filter(ErrorCode.hasLetters)).map { ($0, place) }
             })
-        features = PatternSet(
-            kinds.enumerated().flatMap { place, kind in kind.frameMarks.map { ($0, place) } })
+        features = PatternSet(kinds.enumerated().flatMap { place, kind in kind.frameMarks.map { ($0, place) } })
         unknownCode = places["unknown-code"]
     }
 
@@ -84,9 +81,7 @@ extension FailureKind {
             let source = fields.required("source")?.string()
         else { return nil }
         func flag(_ name: String) -> Bool { fields[name]?.boolean() ?? false }
-        self.init(
-            id: id, title: title, role: Role(rawValue: role) ?? .unknown, meaning: meaning,
-            remedy: remedy)
+        self.init(id: id, title: title, role: Role(rawValue: role) ?? .unknown, meaning: meaning, remedy: remedy)
         self.source = source
         outlook = fields["outlook"]?.outlook ?? .mayHeal
         codes = (fields["codes"]?.string() ?? "").split(separator: " ").map(String.init)
@@ -95,8 +90,7 @@ extension FailureKind {
         let states = fields["trends"]?.lines ?? []
         trends = states.compactMap(Trend.init)
         if trends.count < states.count {
-            reader.report(
-                "expected \"NAME < BOUND\", \"NAME > BOUND\" or \"NAME never falls\" in trends")
+            reader.report("expected \"NAME < BOUND\", \"NAME > BOUND\" or \"NAME never falls\" in trends")
         }
         samples = fields["samples"]?.lines ?? []
         isSurvivable = flag("survives") || isGeneral
@@ -110,9 +104,7 @@ extension FailureKind {
             model?.hostFacts ?? fields["host"]?.list(of: "facts")?.compactMap {
                 $0.choice(of: Fact.allCases.map(\.rawValue))
             } ?? []
-        variants =
-            model?.variants ?? fields["variants"]?.list(of: "variants")?.compactMap(Variant.init)
-            ?? []
+        variants = model?.variants ?? fields["variants"]?.list(of: "variants")?.compactMap(Variant.init) ?? []
     }
 }
 

@@ -39,9 +39,7 @@ enum LineShape: Hashable, Sendable {
         } else if let name = Self.exceptionName(body) {
             let endings = ["Error", "Exception", "Interrupt", "SystemExit", "ExceptionGroup"]
             let isCertain = name != "Error" && endings.contains { name.hasSuffix($0) }
-            self =
-                isCertain
-                ? .exception(isCertain: true) : Self.mark(body) ?? .exception(isCertain: false)
+            self = isCertain ? .exception(isCertain: true) : Self.mark(body) ?? .exception(isCertain: false)
         } else {
             self = Self.mark(body) ?? (Self.beginsEntry(body) ? .entry : .text)
         }

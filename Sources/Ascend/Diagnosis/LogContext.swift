@@ -8,8 +8,8 @@ public struct LogContext: Codable, Hashable, Sendable {
     public internal(set) var phase: LoadingProgress.Phase?
     /// The other lines of the same message.
     public internal(set) var message: [String]
-    /// The innermost frame with its package. If it is outside of SGLang, the innermost frame of SGLang follows. Then come
-    /// the callers that tell what the engine was doing.
+    /// The innermost frame with its package. If it is outside of SGLang, the innermost frame of SGLang follows. Then
+    /// come the callers that tell what the engine was doing.
     public internal(set) var frames: [String]
     /// The earlier exception of the chain that led to the last one, or the first error of a native library.
     public private(set) var origin: String?

@@ -23,8 +23,7 @@ public struct LogEnding: Sendable {
             let wasReady = whole.progress?.phase == .ready
             whole.read(line, within: always, zone: 0)
             if !wasReady, let prefix = line.prefix, prefix.tensorRank != nil {
-                processes[prefix.speaker, default: LoadingReader()].read(
-                    line, within: always, zone: 0)
+                processes[prefix.speaker, default: LoadingReader()].read(line, within: always, zone: 0)
             }
             // What an engine has logged before it was ready says nothing about its service.
             if !wasReady, whole.progress?.phase == .ready { return last = [] }

@@ -63,14 +63,12 @@ public struct LogExplanation: Sendable {
     }
 
     private static func showsCrash(_ seen: RankFinding) -> Bool {
-        seen.role == .unknown
-            || seen.role != .hint && !FailureKind.named(seen.finding.kind).isSeenAlive
+        seen.role == .unknown || seen.role != .hint && !FailureKind.named(seen.finding.kind).isSeenAlive
     }
 
     /// Takes away what Docker or the journal has added to the lines, if the first lines show that.
     private static func withoutCollector(_ text: [UInt8]) -> [UInt8] {
-        let margin =
-            #/\d{4}-\d\d-\d\dT[\d:]+\.\d{9}Z |[A-Z][a-z]{2} [ \d]\d [\d:]{8} \S+ \S+\[\d+\]: /#
+        let margin = #/\d{4}-\d\d-\d\dT[\d:]+\.\d{9}Z |[A-Z][a-z]{2} [ \d]\d [\d:]{8} \S+ \S+\[\d+\]: /#
         func inner(_ line: ArraySlice<UInt8>) -> [UInt8]? {
             if line.first == UInt8(ascii: "{") {
                 return (try? JSONValue(parsing: line))?["log"]?.stringValue.map { Array($0.utf8) }
@@ -129,8 +127,7 @@ public struct LogExplanation: Sendable {
         let always = TimeSpan(earliest: 0, latest: .max / 2)
         let end = read(text) { _ in always }.recogniser.lastStamp?.latest
         var reading = read(text) { number in
-            end.map { TimeSpan(earliest: 0, latest: $0) }
-                ?? TimeSpan(earliest: number, latest: number)
+            end.map { TimeSpan(earliest: 0, latest: $0) } ?? TimeSpan(earliest: number, latest: number)
         }
         reading.end = end ?? reading.end
         return reading
@@ -145,8 +142,7 @@ public struct LogExplanation: Sendable {
                 reading.works = (reading.works?.lowerBound ?? Int(reading.end))...Int(reading.end)
             }
             reading.loading.read(line, within: time(reading.end), zone: 0)
-            reading.recogniser.read(
-                line, within: time(reading.end), zone: 0, phase: reading.loading.progress?.phase)
+            reading.recogniser.read(line, within: time(reading.end), zone: 0, phase: reading.loading.progress?.phase)
         }
         lines.append(text, read)
         lines.flush(read)

@@ -40,10 +40,7 @@ public struct LogFinding: Codable, Hashable, Sendable {
     }
 
     /// A fact about the host or the log. `count` is 0 if the line says that it did not happen.
-    public init(
-        _ fact: FailureKind.Fact, line: String = "", phase: LoadingProgress.Phase? = nil,
-        count: Int = 1
-    ) {
+    public init(_ fact: FailureKind.Fact, line: String = "", phase: LoadingProgress.Phase? = nil, count: Int = 1) {
         self.init(
             kind: fact.rawValue, line: line, time: TimeSpan(earliest: 0, latest: 0),
             context: LogContext(phase: phase), count: count)
@@ -107,9 +104,7 @@ public struct TimeSpan: Codable, Hashable, Sendable {
 
     /// Converts the range to another clock, which is ahead by a value within `ahead`.
     public func shifted(by ahead: TimeSpan) -> TimeSpan {
-        TimeSpan(
-            earliest: earliest.addingClamped(ahead.earliest),
-            latest: latest.addingClamped(ahead.latest))
+        TimeSpan(earliest: earliest.addingClamped(ahead.earliest), latest: latest.addingClamped(ahead.latest))
     }
 }
 
@@ -152,12 +147,9 @@ public struct EngineShape: Hashable, Sendable {
     private let dies: [Int]
 
     /// Returns nil if the sizes are impossible.
-    public init?(
-        tensorParallel: Int, pipelineParallel: Int, nodes: Int, dies: [Int] = []
-    ) {
+    public init?(tensorParallel: Int, pipelineParallel: Int, nodes: Int, dies: [Int] = []) {
         let sizes = [tensorParallel, pipelineParallel, nodes]
-        guard sizes.allSatisfy({ (1...100_000).contains($0) }),
-            tensorParallel * pipelineParallel >= nodes
+        guard sizes.allSatisfy({ (1...100_000).contains($0) }), tensorParallel * pipelineParallel >= nodes
         else { return nil }
         self.tensorParallel = tensorParallel
         diesPerNode = tensorParallel * pipelineParallel / nodes

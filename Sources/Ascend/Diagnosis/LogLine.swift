@@ -31,8 +31,7 @@ public struct LogLine: Hashable, Sendable {
             }
         }
         let process = skip { $0.take("(") && $0.seek("pid=") && $0.number() != nil && $0.seek(")") }
-        hasErrorLevel =
-            skip { $0.take("ERROR ") && $0.digits(2) != nil && $0.take("-") && $0.seek("]") } != nil
+        hasErrorLevel = skip { $0.take("ERROR ") && $0.digits(2) != nil && $0.take("-") && $0.seek("]") } != nil
         var number: Int?
         let rank = skip {
             number = $0.take("[rank") ? $0.number() : nil

@@ -32,12 +32,11 @@ enum LogNumber: String, Hashable, Sendable, CaseIterable {
         }
     }
 
-    /// Reads PyTorch's message: `61.27 GiB total capacity; 56.05 GiB already allocated; 5.04 MiB free; 58.39 GiB
-    /// reserved in total by PyTorch`.
+    /// Reads PyTorch's message:
+    /// `61.27 GiB total capacity; 56.05 GiB already allocated; 5.04 MiB free; 58.39 GiB reserved in total by PyTorch`.
     private static func shares(in line: String) -> (own: Double, others: Double)? {
         guard let total = size(before: " total capacity", in: line), total > 0,
-            let own = size(before: " reserved in total", in: line)
-                ?? size(before: " already allocated", in: line)
+            let own = size(before: " reserved in total", in: line) ?? size(before: " already allocated", in: line)
         else { return nil }
         let free = size(before: " free", in: line) ?? 0
         return (min(1, own / total), max(0, (total - own - free) / total))

@@ -30,8 +30,7 @@ public struct LogPrefix: Hashable, Sendable {
         if let time = LocalTime(&cursor) {
             self.time = time
             let words = cursor.text { $0 == UInt8(ascii: "]") }
-            speaker = String(decoding: words.prefix(64), as: UTF8.self)
-                .split(separator: " ").joined(separator: " ")
+            speaker = String(decoding: words.prefix(64), as: UTF8.self).split(separator: " ").joined(separator: " ")
             let numbers = speaker.split(separator: " ")
             tensorRank = Self.number(after: "TP", in: numbers)
             pipelineRank = Self.number(after: "PP", in: numbers)
@@ -62,8 +61,7 @@ public struct LogPrefix: Hashable, Sendable {
         var cursor = Cursor(line, at: hasCode ? 6 : 0)
         _ = cursor.take(":")
         cursor.skipSpaces()
-        guard cursor.take("[PID: "), let process = cursor.number(), cursor.take("] "),
-            let time = LocalTime(&cursor)
+        guard cursor.take("[PID: "), let process = cursor.number(), cursor.take("] "), let time = LocalTime(&cursor)
         else { return nil }
         return (process, time)
     }

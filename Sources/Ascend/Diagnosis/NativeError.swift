@@ -37,8 +37,7 @@ struct NativeError {
         let words = prefix.split { !$0.isLetter }.prefix(3).map {
             String(decoding: $0, as: UTF8.self)
         }
-        return ["E", "F", "error"].contains(words.first ?? "") || words.contains("ERROR")
-            || words.contains("FATAL")
+        return ["E", "F", "error"].contains(words.first ?? "") || words.contains("ERROR") || words.contains("FATAL")
     }
 
     private static func second(in text: [UInt8], at index: Int) -> Int? {
@@ -106,11 +105,9 @@ extension FailureKind {
     /// This kind with the reason of a native library before what the table says.
     func explained(by error: NativeError) -> FailureKind {
         var kind = self
-        let first =
-            "a native library first reported \"\(error.reason.shortened(to: 300).printable)\""
+        let first = "a native library first reported \"\(error.reason.shortened(to: 300).printable)\""
         kind.meaning = isOfLibrary ? first : "\(first). About the later line: \(meaning)"
-        kind.remedy =
-            "act on that first error, or search the issues of the library for it. Otherwise, \(remedy)"
+        kind.remedy = "act on that first error, or search the issues of the library for it. Otherwise, \(remedy)"
         kind.isGuess = true
         return kind
     }

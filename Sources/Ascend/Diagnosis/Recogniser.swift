@@ -56,13 +56,10 @@ public struct Recogniser: Hashable, Sendable {
     }
 
     /// Reads the next line. ``EngineLogReader/read(_:within:zone:)`` explains the times.
-    public mutating func read(
-        _ whole: LogLine, within seen: TimeSpan, zone: Int, phase: LoadingProgress.Phase?
-    ) {
+    public mutating func read(_ whole: LogLine, within seen: TimeSpan, zone: Int, phase: LoadingProgress.Phase?) {
         position += 1
         while let old = open.firstIndex(where: {
-            open.count > Self.writerLimit
-                || $0.seenUntil.addingClamped(Self.recordTime) < seen.earliest
+            open.count > Self.writerLimit || $0.seenUntil.addingClamped(Self.recordTime) < seen.earliest
         }) {
             store(open.remove(at: old))
         }
@@ -81,13 +78,11 @@ public struct Recogniser: Hashable, Sendable {
             if answer == .ends { previous = open.remove(at: index) }
         }
         // A line that announces a traceback is a part of the same error.
-        let isAnnounced =
-            line.shape == .traceback && line.prefix == nil && previous?.announces == true
+        let isAnnounced = line.shape == .traceback && line.prefix == nil && previous?.announces == true
         if let previous, !isAnnounced { store(previous, before: line) }
         guard answer != .takes,
             var record = ErrorRecord(
-                line, announcedBy: isAnnounced ? previous?.head : nil, phase: phase,
-                position: position)
+                line, announcedBy: isAnnounced ? previous?.head : nil, phase: phase, position: position)
         else { return }
         record.seenUntil = seen.latest
         record.nativeErrors = nativeErrors
@@ -109,18 +104,14 @@ public struct Recogniser: Hashable, Sendable {
         }
     }
 
-    private mutating func parsed(_ line: LogLine, within seen: TimeSpan, zone: Int)
-        -> ErrorRecord.Line
-    {
+    private mutating func parsed(_ line: LogLine, within seen: TimeSpan, zone: Int) -> ErrorRecord.Line {
         let time = time(of: line, within: seen, zone: zone)
         noteSpeaker(of: line, time)
         if let (number, name) = Self.settings.first(in: line.text)?.value {
             // The first value counts, because a draft model is loaded after the weights have filled the die.
-            numbers[number] =
-                numbers[number] ?? number.value(in: line.readable).map { "\(name)\($0)" }
+            numbers[number] = numbers[number] ?? number.value(in: line.readable).map { "\(name)\($0)" }
         }
-        let kind =
-            FaultTable.standard.kind(of: line.text) ?? (line.hasErrorLevel ? .errorLine : nil)
+        let kind = FaultTable.standard.kind(of: line.text) ?? (line.hasErrorLevel ? .errorLine : nil)
         if kind?.role == .consequence { consequences += 1 }
         if kind?.id == "stop-signal" { stoppedAt = stoppedAt ?? position }
         if kind?.id == "echo" { stoppedAt = nil }
@@ -158,17 +149,14 @@ public struct Recogniser: Hashable, Sendable {
 
     /// The time of a line. Its time stamp is used only if it is plausible. Otherwise a log in another time zone, or a
     /// host whose clock was changed, could place an error before its cause.
-    private mutating func time(
-        of line: LogLine, within seen: TimeSpan, zone: Int
-    ) -> TimeSpan {
+    private mutating func time(of line: LogLine, within seen: TimeSpan, zone: Int) -> TimeSpan {
         guard let stamp = line.prefix?.time else {
             let since = lastStamp.map { max($0.earliest, seen.earliest) } ?? seen.earliest
             return TimeSpan(earliest: min(since, seen.latest), latest: seen.latest)
         }
         let start = stamp.utc(zone: zone)
         let slack: Int64 = 600_000_000
-        guard start <= seen.latest.addingClamped(5_000_000),
-            start >= seen.earliest.addingClamped(-slack)
+        guard start <= seen.latest.addingClamped(5_000_000), start >= seen.earliest.addingClamped(-slack)
         else { return seen }
         let span = TimeSpan(earliest: start, latest: start + stamp.resolution - 1)
         // An old report says nothing about the time of the lines after it.
@@ -189,11 +177,9 @@ public struct Recogniser: Hashable, Sendable {
             prefixes.lazy.compactMap(\.worldRank).first ?? record.head.source.worldRank
             ?? worldRank(record.head.prefix)
         var time = found.time
-        if prefixes.isEmpty, let next, next.source.prefix?.time != nil, next.prefix?.process == nil
-        {
+        if prefixes.isEmpty, let next, next.source.prefix?.time != nil, next.prefix?.process == nil {
             time = TimeSpan(
-                earliest: min(time.earliest, next.time.earliest),
-                latest: min(time.latest, next.time.latest))
+                earliest: min(time.earliest, next.time.earliest), latest: min(time.latest, next.time.latest))
         }
         store(
             LogFinding(
@@ -218,7 +204,8 @@ public struct Recogniser: Hashable, Sendable {
             let old = stored[index]
             // The engine may die of an error that it has survived before.
             let isNewProblem = survival.covers(old) && !survival.covers(new)
-            // HCCL reports one failure in about a dozen lines. The first line and the lines that blame a rank are enough.
+            // HCCL reports one failure in about a dozen lines. The first line and the lines that blame a rank are
+            // enough.
             if new.time.earliest.subtractingClamped(old.time.earliest) < Self.repeatTime,
                 old.accused != nil || new.accused == nil, !isNewProblem
             {
@@ -298,9 +285,7 @@ public struct Recogniser: Hashable, Sendable {
             let address = cursor.text { $0 == UInt8(ascii: "/") || $0 == UInt8(ascii: "]") }
             let die = cursor.take("/") ? cursor.number() : nil
             guard (1...64).contains(address.count) else { return nil }
-            return Accused(
-                worldRanks: [], nodeRank: nil, address: String(decoding: address, as: UTF8.self),
-                die: die)
+            return Accused(worldRanks: [], nodeRank: nil, address: String(decoding: address, as: UTF8.self), die: die)
         }
         // A row of HCCL's table of links: | 10.1.2.3(5) | 16666 | 10.1.2.4(0) | 0 | server | time out | …
         if cursor.seek("| time out |") {

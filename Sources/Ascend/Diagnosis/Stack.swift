@@ -26,8 +26,7 @@ struct Stack: Hashable, Sendable {
 
     /// Adds a frame of a dump, which lists the innermost frame first.
     mutating func add(outer frame: StackFrame) {
-        guard !frame.isGenerated, frames.isEmpty || frame.isOfEngine, frames.count < Self.frameLimit
-        else { return }
+        guard !frame.isGenerated, frames.isEmpty || frame.isOfEngine, frames.count < Self.frameLimit else { return }
         frames.append(frame)
     }
 
@@ -67,8 +66,7 @@ struct StackFrame: Hashable, Sendable {
         guard cursor.take("File \"") else { return nil }
         let path = String(decoding: cursor.text { $0 == UInt8(ascii: "\"") }, as: UTF8.self)
         guard cursor.take("\", line "), let number = cursor.number() else { return nil }
-        let function =
-            cursor.seek("in ") ? " in " + String(decoding: cursor.rest, as: UTF8.self) : ""
+        let function = cursor.seek("in ") ? " in " + String(decoding: cursor.rest, as: UTF8.self) : ""
         let folders = path.split(separator: "/")
         let start =
             folders.lastIndex { $0.hasSuffix("-packages") }.map { $0 + 1 }

@@ -96,9 +96,7 @@ struct TrendReader: Hashable, Sendable {
             }
             var run = old ?? Run(since: time)
             run.lines += 1
-            if run.lines >= Self.lasting.lines,
-                time.subtractingClamped(run.since) >= Self.lasting.time
-            {
+            if run.lines >= Self.lasting.lines, time.subtractingClamped(run.since) >= Self.lasting.time {
                 run.hasLasted = true
                 lasting.append(kind.id)
             }
@@ -119,8 +117,7 @@ struct TrendReader: Hashable, Sendable {
             let words = field[..<colon].drop { $0 != UInt8(ascii: "#") }
             let whole = words.isEmpty ? field[..<colon].dropFirst() : words
             let name = String(decoding: whole, as: UTF8.self).split(separator: " (").first ?? ""
-            numbers[name.hasSuffix(" graph") ? "graph" : name] =
-                ["False": 0, "True": 1][text] ?? Double(text)
+            numbers[name.hasSuffix(" graph") ? "graph" : name] = ["False": 0, "True": 1][text] ?? Double(text)
         }
         return numbers
     }

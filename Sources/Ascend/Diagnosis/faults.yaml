@@ -26,7 +26,8 @@
 #   cancels   true if a client that cancels its request causes the line too. It is no warning while the tests pass
 #             A request that has waited in vain for its cache, and an error of a native library, still are warnings
 #   library   true if the line says only that a native library has failed. Its first error then replaces the meaning
-#   guess     true if the text has several meanings, or the meaning is inferred. Give each one, and what tells them apart
+#   guess     true if the text has several meanings, or the meaning is inferred. Give each one, and what tells them
+#             apart
 #   outlook   whether another start can succeed. Set it only if the text has one meaning:
 #               mayHeal         the default
 #               needsOtherNode  the same start fails again on this node: a file, a package or a device of it is broken
@@ -42,7 +43,8 @@
 #               #queue-req > 15   token usage < 0.3   #transfer-req > #running-req
 #               #queue-req never falls                from one line of a process to its next
 #               graph < 0.5 peak                      of the highest value so far. True is 1, and False is 0
-#   frames    texts in the frames of a feature, one per line. Such an entry adds its meaning and remedy to an unknown error
+#   frames    texts in the frames of a feature, one per line. Such an entry adds its meaning and remedy to an unknown
+#             error
 #   samples   lines as logs have them, one per line
 #   source    who documents or has seen it. "documented" and "confirmed" remedies are certain, "advised" ones are not
 #   variants  other meanings of the same text. The first one whose `when` holds replaces title, meaning, remedy, guess
@@ -201,8 +203,8 @@ no-devices:
     the device files of the NPUs are missing in the container, ASCEND_RT_VISIBLE_DEVICES hides all NPUs, or the driver
     is not loaded
   remedy: >-
-    give the container /dev/davinci0 to /dev/davinci15, /dev/davinci_manager, /dev/devmm_svm and /dev/hisi_hdc. Then check
-    ASCEND_RT_VISIBLE_DEVICES, and run npu-smi info in the container
+    give the container /dev/davinci0 to /dev/davinci15, /dev/davinci_manager, /dev/devmm_svm and /dev/hisi_hdc. Then
+    check ASCEND_RT_VISIBLE_DEVICES, and run npu-smi info in the container
   finds: |
     visible devices (0)
     No NPU is available
@@ -293,8 +295,8 @@ shared-memory:
   meaning: >-
     the processes of an engine exchange data through /dev/shm, and it is full. Docker gives a container only 64 MB
   remedy: >-
-    check it with df -h /dev/shm; start the container with --shm-size=64g or --ipc=host, or mount a larger /dev/shm on the
-    host
+    check it with df -h /dev/shm; start the container with --shm-size=64g or --ipc=host, or mount a larger /dev/shm on
+    the host
   finds: |
     insufficient shared memory
     /dev/shm … No space left on device
@@ -346,8 +348,8 @@ bus-error:
         probably a mapped file of the weights could not be read, because its storage failed or the file is cut short. A
         full /dev/shm gives the same signal
       remedy: >-
-        look in dmesg for errors of the disk or of NFS, and check the files (`glm-agent doctor`). If both are intact, run
-        df -h /dev/shm where the engine runs
+        look in dmesg for errors of the disk or of NFS, and check the files (`glm-agent doctor`). If both are intact,
+        run df -h /dev/shm where the engine runs
 
 space:
   title: no space left on a disk
@@ -379,7 +381,8 @@ open-files:
   variants:
     - when: text = ZMQError
       guess: true
-      meaning: either ZeroMQ has reached its own limit of sockets, with one or two for each peer, or ulimit -n is too low
+      meaning: >-
+        either ZeroMQ has reached its own limit of sockets, with one or two for each peer, or ulimit -n is too low
       remedy: compare the number of files in /proc/PID/fd with ulimit -n. If it is far below, update SGLang
 
 no-threads:
@@ -406,8 +409,8 @@ loopback-name:
   role: cause
   survives: true
   meaning: >-
-    the host resolves its own name to 127.0.0.1 or 127.0.1.1. Its ranks send this address to the other nodes, which cannot
-    reach it
+    the host resolves its own name to 127.0.0.1 or 127.0.1.1. Its ranks send this address to the other nodes, which
+    cannot reach it
   remedy: >-
     set GLOO_SOCKET_IFNAME to the network interface of the node, or correct the line with the host name in /etc/hosts
   finds: |
@@ -430,8 +433,8 @@ host-interface:
   title: a network interface does not exist on this host
   role: cause
   meaning: >-
-    HCCL_SOCKET_IFNAME, GLOO_SOCKET_IFNAME or TP_SOCKET_IFNAME names an interface that this host does not have, or that has
-    no address. These variables take names, not addresses
+    HCCL_SOCKET_IFNAME, GLOO_SOCKET_IFNAME or TP_SOCKET_IFNAME names an interface that this host does not have, or that
+    has no address. These variables take names, not addresses
   remedy: >-
     compare the name with `ip -br address`, and set `interface:` of this node to the interface with its address
   finds: |
@@ -457,7 +460,8 @@ heartbeat-lost:
   title: a rank's heartbeat is lost
   role: witness
   meaning: >-
-    the named device sends no heartbeats any more: its process ended, its host is down or hangs, or the link to it is broken
+    the named device sends no heartbeats any more: its process ended, its host is down or hangs, or the link to it is
+    broken
   remedy: >-
     check the named rank first: its log, its process and its link (`glm-agent doctor`)
   finds: |
@@ -485,8 +489,8 @@ EI0015:
   role: witness
   waits: true
   meaning: >-
-    the root of the communicator waited for ranks that never connected: they were not started, have ended, or use another
-    host interface
+    the root of the communicator waited for ranks that never connected: they were not started, have ended, or use
+    another host interface
   remedy: >-
     read the logs of the named ranks; compare HCCL_IF_IP and HCCL_SOCKET_IFNAME of their nodes, and check the firewall
     between the hosts (`glm-agent doctor`)
@@ -509,12 +513,12 @@ EI0006:
   role: witness
   waits: true
   meaning: >-
-    two dies did not connect in time (HCCL_CONNECT_TIMEOUT): the other rank ended or was late, or the dies of the two nodes
-    share no working network. If the log names several pairs, the earliest one matters
+    two dies did not connect in time (HCCL_CONNECT_TIMEOUT): the other rank ended or was late, or the dies of the two
+    nodes share no working network. If the log names several pairs, the earliest one matters
   remedy: >-
     look for a rank that failed earlier. If one was only late, raise HCCL_CONNECT_TIMEOUT. Otherwise run `glm-agent
-    doctor`: both nodes must be in one super pod, the virtual NICs up, the TLS switches equal, and no process of an older
-    launch may run. Connect A3 nodes over the network of the super pod, not over RoCE
+    doctor`: both nodes must be in one super pod, the virtual NICs up, the TLS switches equal, and no process of an
+    older launch may run. Connect A3 nodes over the network of the super pod, not over RoCE
   codes: EI0006
   finds: |
     wait socket establish timeout
@@ -568,8 +572,8 @@ rank-table:
   role: cause
   meaning: the rank table does not match the devices, or the nodes are in several super pods
   remedy: >-
-    unset RANK_TABLE_FILE (SGLang needs none), look for an old /etc/hccl_rootinfo.json, and keep a group in one super pod
-    (`glm-agent doctor`)
+    unset RANK_TABLE_FILE (SGLang needs none), look for an old /etc/hccl_rootinfo.json, and keep a group in one super
+    pod (`glm-agent doctor`)
   codes: EI0004 EI0014 EI0017
   samples: |
     EI0004: The ranktable is invalid
@@ -641,10 +645,11 @@ EI0009:
   title: a die could not connect to another one
   role: witness
   meaning: >-
-    the transport between two dies could not be set up: the other rank has a problem, or a network port of an NPU is down
+    the transport between two dies could not be set up: the other rank has a problem, or a network port of an NPU is
+    down
   remedy: >-
-    read the log of the other rank. If it has no error, check the links and virtual NICs of both dies (`glm-agent doctor`,
-    hccn_tool -vnic -g)
+    read the log of the other rank. If it has no error, check the links and virtual NICs of both dies
+    (`glm-agent doctor`, hccn_tool -vnic -g)
   codes: EI0009
   samples: |
     RuntimeError: [PID: 77] EI0009: Transport init error
@@ -699,8 +704,8 @@ EI0019:
   title: a host port of HCCL is taken
   role: cause
   meaning: >-
-    another job, an older process or an outgoing connection of the host has the port. The ports of HCCL (60000 and above)
-    are in the range from which the host takes ports for outgoing connections
+    another job, an older process or an outgoing connection of the host has the port. The ports of HCCL (60000 and
+    above) are in the range from which the host takes ports for outgoing connections
   remedy: >-
     end the process that has the port (`glm-agent doctor` names it), give each job its own range
     (HCCL_HOST_SOCKET_PORT_RANGE), and reserve the ports (sysctl net.ipv4.ip_local_reserved_ports=60000-60031)
@@ -821,11 +826,12 @@ weights-memory:
   title: --mem-fraction-static leaves no memory for the KV cache
   role: cause
   meaning: >-
-    the weights use all the memory that --mem-fraction-static allows. Either the fraction is too small, or another process
-    uses the die
+    the weights use all the memory that --mem-fraction-static allows. Either the fraction is too small, or another
+    process uses the die
   remedy: >-
-    run npu-smi info before the next launch. If the die is nearly empty, raise --mem-fraction-static. If it is not, another
-    process holds the memory, so end that process. If the fraction is already about 0.9, spread the model over more dies
+    run npu-smi info before the next launch. If the die is nearly empty, raise --mem-fraction-static. If it is not,
+    another process holds the memory, so end that process. If the fraction is already about 0.9, spread the model over
+    more dies
   finds: |
     Not enough memory. Please try to increase
     Loaded weights leave no GPU memory
@@ -842,8 +848,8 @@ weights-memory:
       title: the free memory of the die is too small for this --mem-fraction-static
       meaning: a die with 64 GB has about 60 GB free at the start. This one had less, so another process may use it
       remedy: >-
-        run npu-smi info before the next launch. If the die is not nearly empty, end the process that holds it. If it is,
-        raise --mem-fraction-static, at most to about 0.9
+        run npu-smi info before the next launch. If the die is not nearly empty, end the process that holds it. If it
+        is, raise --mem-fraction-static, at most to about 0.9
     - when: memory fraction = 0-0.85
       title: --mem-fraction-static is too small
       meaning: >-
@@ -855,8 +861,8 @@ weights-memory:
         the engine may already use nearly the whole die, and the weights still leave no memory for the KV cache. Either
         another process uses the die, or the model is too large for this number of dies
       remedy: >-
-        run npu-smi info before the next launch. If the die is not nearly empty, end the process that holds it. If it is,
-        spread the model over more dies
+        run npu-smi info before the next launch. If the die is not nearly empty, end the process that holds it. If it
+        is, spread the model over more dies
 
 cache-full:
   title: the KV cache is full
@@ -934,8 +940,8 @@ npu-memory:
     - when: phase = ready & text = logits_processor | logprob
       guess: true
       meaning: >-
-        the memory ran out while logits were computed. A request for the logprobs of a long prompt needs them for each of
-        its tokens. Without such requests, the KV cache leaves too little memory
+        the memory ran out while logits were computed. A request for the logprobs of a long prompt needs them for each
+        of its tokens. Without such requests, the KV cache leaves too little memory
       remedy: if clients ask for logprobs, lower --chunked-prefill-size. Otherwise lower --mem-fraction-static by 0.05
     - when: own share = 0.7-1
       meaning: >-
@@ -1011,8 +1017,8 @@ remote-error:
   meaning: >-
     this die has noticed an error of a peer: the memory or a kernel of the other die failed, or the link to it broke
   remedy: >-
-    look for the rank whose log has `aicore error` or `aivector error`, mostly earlier and on another node. This traceback
-    says nothing about the reason
+    look for the rank whose log has `aicore error` or `aivector error`, mostly earlier and on another node. This
+    traceback says nothing about the reason
   codes: 507057
   finds: |
     SUSPECT REMOTE ERROR
@@ -1081,8 +1087,8 @@ die-exception:
   title: a kernel failed on the die
   role: cause
   meaning: >-
-    an AI core, vector core or AI CPU raised an exception: the kernel has an error for these shapes, the packages do not fit
-    together, or the die is faulty
+    an AI core, vector core or AI CPU raised an exception: the kernel has an error for these shapes, the packages do not
+    fit together, or the die is faulty
   remedy: >-
     if it happens on many dies, it is the software: compare CANN, torch_npu and sgl-kernel-npu with the versions in the
     profile. If it always happens on one die, check that die with npu-smi info -t health
@@ -1136,8 +1142,8 @@ captured-stream:
     the engine captured a graph, and an operation waited for the same stream meanwhile. Mostly this is a fault of the
     software. If memory ran out just before (207001), that is the reason
   remedy: >-
-    look for an error with 207001 before this one. If there is none, run without graphs (--disable-cuda-graph), or update
-    SGLang and torch_npu
+    look for an error with 207001 before this one. If there is none, run without graphs (--disable-cuda-graph), or
+    update SGLang and torch_npu
   codes: 107027 107030
   finds: |
     synchronize captured-stream
@@ -1154,8 +1160,8 @@ die-number:
   meaning: >-
     the process asks for a die that it does not see. The message counts the dies of this process, not those of the host
   remedy: >-
-    compare ASCEND_RT_VISIBLE_DEVICES with the dies of the host and of the container (`npu-smi info`, ls /dev/davinci*). The
-    numbers must rise and be separated by commas without spaces; the runtime ignores all numbers after a mistake
+    compare ASCEND_RT_VISIBLE_DEVICES with the dies of the host and of the container (`npu-smi info`, ls /dev/davinci*).
+    The numbers must rise and be separated by commas without spaces; the runtime ignores all numbers after a mistake
   codes: 107001
   finds: |
     invalid device=
@@ -1226,8 +1232,8 @@ copy-error:
     the DMA engine of the die reported an error, without a reason. Often memory ran out, or another
     process used the die
   remedy: >-
-    look for 207001 in the lines around it, and see which processes use the die (`glm-agent doctor`). If there is neither,
-    set PYTORCH_NPU_ALLOC_CONF=expandable_segments:False
+    look for 207001 in the lines around it, and see which processes use the die (`glm-agent doctor`). If there is
+    neither, set PYTORCH_NPU_ALLOC_CONF=expandable_segments:False
   codes: 507013
   samples: |
     rtMemcpy failed, ret=507013
@@ -1273,8 +1279,8 @@ transfer-memory:
   role: cause
   guess: true
   meaning: >-
-    the library for the transfer of the KV cache did not get memory of the die. Error 3 in the line is not a lack of memory.
-    The reason is not certain: ASCEND_RT_VISIBLE_DEVICES may hide the physical number of the die
+    the library for the transfer of the KV cache did not get memory of the die. Error 3 in the line is not a lack of
+    memory. The reason is not certain: ASCEND_RT_VISIBLE_DEVICES may hide the physical number of the die
   remedy: >-
     start the engine without ASCEND_RT_VISIBLE_DEVICES, and choose dies with --base-gpu-id
   finds: |
@@ -1400,7 +1406,8 @@ arguments:
   meaning: >-
     the installed SGLang is older or newer than the argument, or does not accept its value
   remedy: >-
-    install the SGLang version of the profile, or set `sglang:` to the installed version, so that arguments are translated
+    install the SGLang version of the profile, or set `sglang:` to the installed version, so that arguments are
+    translated
   finds: |
     error: unrecognized arguments
     error: ambiguous option
@@ -1432,11 +1439,11 @@ operator-missing:
   survives: true
   outlook: needsOtherNode
   meaning: >-
-    CANN is older than this SGLang needs, or the package of custom operators is not installed, or its set_env.bash was not
-    read
+    CANN is older than this SGLang needs, or the package of custom operators is not installed, or its set_env.bash was
+    not read
   remedy: >-
-    install the CANN version of the profile and its package of custom operators, and add the set_env.bash of that package to
-    `source:`
+    install the CANN version of the profile and its package of custom operators, and add the set_env.bash of that
+    package to `source:`
   finds: |
     not in libopapi.so
     libopapi.so … not found
@@ -1600,8 +1607,8 @@ bootstrap-unreachable:
   survives: true
   alive: true
   meaning: >-
-    the prefill group has ended or hangs, or its bootstrap port is blocked. Requests wait, although the health check of the
-    engine succeeds
+    the prefill group has ended or hangs, or its bootstrap port is blocked. Requests wait, although the health check of
+    the engine succeeds
   remedy: >-
     check the prefill group and its bootstrap port (`glm-agent status`, `glm-agent doctor`). Restart the prefill group
     first, then this group
@@ -1621,7 +1628,8 @@ transfer-slots:
   survives: true
   alive: true
   meaning: >-
-    MemFabric 1.3.0 connects a prefill rank to at most 64 decode ranks in its life, and it does not forget those that have ended
+    MemFabric 1.3.0 connects a prefill rank to at most 64 decode ranks in its life, and it does not forget those that
+    have ended
   remedy: >-
     restart the prefill group. If the decode groups have more than 64 dies together, install memfabric-hybrid 1.1.4
   finds: |
@@ -1669,7 +1677,8 @@ prefill-lost:
   role: witness
   survives: true
   alive: true
-  meaning: the bootstrap server in the line has missed its heartbeats. That prefill group has ended, hangs or is overloaded
+  meaning: >-
+    the bootstrap server in the line has missed its heartbeats. That prefill group has ended, hangs or is overloaded
   remedy: >-
     read the log of that prefill group. If it was only busy, raise SGLANG_DISAGGREGATION_HEARTBEAT_MAX_FAILURE on the
     decode group
@@ -1760,7 +1769,8 @@ not-a-number:
   survives: true
   alive: true
   guess: true
-  meaning: the weights are damaged or do not fit --quantization, a kernel has a fault, or a die is faulty. Answers are wrong
+  meaning: >-
+    the weights are damaged or do not fit --quantization, a kernel has a fault, or a die is faulty. Answers are wrong
   remedy: >-
     check the weights and the dies (`glm-agent doctor`). If they are intact, try without graphs or speculative decoding
   finds: |
@@ -1778,8 +1788,8 @@ router-no-worker:
     the workers of a role are missing or fail their health checks, or the router has opened their circuit breakers after
     failed requests. Requests with status 400 can open them too
   remedy: >-
-    see whether the groups serve (`glm-agent status`). If they do, read the lines before it, and restart the router if its
-    circuits stay open
+    see whether the groups serve (`glm-agent status`). If they do, read the lines before it, and restart the router if
+    its circuits stay open
   finds: |
     all circuits open or unhealthy
     workers available. Please check
@@ -1826,8 +1836,8 @@ http-worker-died:
     uvicorn kills a worker that does not answer its ping in time, for example because it starts slowly or the CPUs are
     busy. Or the worker has crashed, or the kernel has killed it
   remedy: >-
-    if it repeats, raise SGLANG_UVICORN_WORKER_HEALTHCHECK_TIMEOUT, or lower --tokenizer-worker-num. If that does not help,
-    read dmesg on that node
+    if it repeats, raise SGLANG_UVICORN_WORKER_HEALTHCHECK_TIMEOUT, or lower --tokenizer-worker-num. If that does not
+    help, read dmesg on that node
   finds: |
     Child process [ … ] died
   samples: |
@@ -1854,8 +1864,8 @@ transfers-stuck:
     the number of requests that wait for a transfer never falls, and each of them keeps its slot. Either transfers are
     stuck, or the other group is much too slow
   remedy: >-
-    see whether the other group is overloaded (`glm-agent why --slow`). If it is not, restart this group to free the slots,
-    check the link (`glm-agent doctor`), and update SGLang
+    see whether the other group is overloaded (`glm-agent why --slow`). If it is not, restart this group to free the
+    slots, check the link (`glm-agent doctor`), and update SGLang
   trends: |
     #transfer-req > 4 & #transfer-req > #running-req & #transfer-req never falls
     #inflight-req > 15 & #inflight-req never falls
@@ -1886,7 +1896,8 @@ cache-stays-full:
   role: hint
   guess: true
   meaning: >-
-    the running requests need the whole cache. If only a few short ones run, ended requests have kept their pages (a leak)
+    the running requests need the whole cache. If only a few short ones run, ended requests have kept their pages (a
+    leak)
   remedy: see what limits the engine (`glm-agent why --slow`). If the cache stays full without load, restart the group
   trends: |
     token usage > 0.9 & #queue-req > 0 & #queue-req never falls & #running-req < 0.5 peak
@@ -1910,8 +1921,10 @@ drafts-all-accepted:
   title: speculative decoding accepts every draft token
   role: hint
   guess: true
-  meaning: the model probably repeats one token, so its answers are wrong. A benchmark that ignores the end of text does so too
-  remedy: read some answers. If they are wrong, restart the group, and check the weights and the dies (`glm-agent doctor`)
+  meaning: >-
+    the model probably repeats one token, so its answers are wrong. A benchmark that ignores the end of text does so too
+  remedy: >-
+    read some answers. If they are wrong, restart the group, and check the weights and the dies (`glm-agent doctor`)
   trends: |
     accept rate > 0.99 & #running-req > 3
   source: SGLang (inferred)
@@ -2134,8 +2147,8 @@ graph-failed:
   title: the execution of a graph failed on the die
   role: wrapper
   meaning: >-
-    the runtime only says that a graph (CANN calls it a model) did not run to its end. This is not a timeout. Either a kernel
-    of the graph failed, or another rank has ended
+    the runtime only says that a graph (CANN calls it a model) did not run to its end. This is not a timeout. Either a
+    kernel of the graph failed, or another rank has ended
   remedy: >-
     look for `aicore error` or `aivector error` in the lines around it, and for a rank that ended earlier
   codes: 507011
@@ -2389,7 +2402,8 @@ remark:
 server-error:
   title: requests end with a server error
   role: hint
-  meaning: the line has only the status of the answer. The reason is in the lines before it, or in the log of another group
+  meaning: >-
+    the line has only the status of the answer. The reason is in the lines before it, or in the log of another group
   remedy: read the lines before it (`glm-agent logs`), and see whether all groups serve (`glm-agent status`)
   finds: |
     " 500 Internal Server Error
@@ -2486,7 +2500,8 @@ exception:
       meaning: >-
         the checkpoint, or the description of its quantisation, names this tensor differently from the engine. Probably
         it was made for another engine or version
-      remedy: search the index and the description of the checkpoint for the name, and use the SGLang that it was made for
+      remedy: >-
+        search the index and the description of the checkpoint for the name, and use the SGLang that it was made for
     - when: text = object has no attribute | UnboundLocalError | NameError
       guess: true
       meaning: >-
@@ -2568,10 +2583,12 @@ not-started:
 not-serving:
   title: the processes of the group run, but it fails its test requests
   role: unknown
-  meaning: a part of the engine hangs or is slow, the KV cache does not reach decode, or the weights or a device give wrong results
+  meaning: >-
+    a part of the engine hangs or is slow, the KV cache does not reach decode, or the weights or a device give wrong
+    results
   remedy: >-
-    nothing, if the restart has helped. Otherwise read the logs of the named groups (`glm-agent logs`), and stacks.txt beside
-    them. Check the fabric (`glm-agent doctor`), and for wrong text the weights
+    nothing, if the restart has helped. Otherwise read the logs of the named groups (`glm-agent logs`), and stacks.txt
+    beside them. Check the fabric (`glm-agent doctor`), and for wrong text the weights
   source: glm-agent; sg#6624, sg#19900
 
 scheduler-lost:
@@ -2591,8 +2608,8 @@ process-stopped:
   meaning: >-
     somebody sent it SIGSTOP, or a debugger has stopped it; every other rank waits for it
   remedy: >-
-    find out who stopped it: a debugger, a profiler, or the job control of a shell. The restart has ended the process, so you
-    need not do anything else
+    find out who stopped it: a debugger, a profiler, or the job control of a shell. The restart has ended the process,
+    so you need not do anything else
   source: glm-agent
 
 process-stuck:
@@ -2602,8 +2619,8 @@ process-stuck:
   meaning: >-
     a system call does not return, because the NPU driver hangs or a file system does not answer
   remedy: >-
-    read dmesg on that node, and check the die (`npu-smi info`) and the mount of the weights. If SIGKILL does not end the
-    process, reboot the node
+    read dmesg on that node, and check the die (`npu-smi info`) and the mount of the weights. If SIGKILL does not end
+    the process, reboot the node
   source: glm-agent
 
 agent-away:
@@ -2621,8 +2638,8 @@ node-lost:
   meaning: >-
     neither its agent nor its host answers: it is down, has restarted, or is cut off from the others
   remedy: >-
-    check whether the host runs and can be reached (its console, `ping`). If its agent does not run, start it. If there is a
-    spare, the spare takes the rank
+    check whether the host runs and can be reached (its console, `ping`). If its agent does not run, start it. If there
+    is a spare, the spare takes the rank
   source: glm-agent
 
 # ---------------------------------------------------------------- features that frames name

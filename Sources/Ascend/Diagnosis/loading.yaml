@@ -1,4 +1,5 @@
-# The log texts of all SGLang versions that show each phase of loading. If a line has several, the first one here counts.
+# The log texts of all SGLang versions that show each phase of loading. If a line has several, the first one here
+# counts.
 meeting:
   - Init torch distributed begin
   - Init parallel begin

@@ -11,8 +11,7 @@ extension ReplicatedState {
     public func change(of instance: Instance) -> Replacement? {
         guard instance.isCurrent, let reason = reasonToReplace(instance) else { return nil }
         // Only the orders that concern this instance count.
-        var orders = instance.nodes.compactMap(order(for:)).filter(\.cordon.isDraining).map(
-            \.strategy)
+        var orders = instance.nodes.compactMap(order(for:)).filter(\.cordon.isDraining).map(\.strategy)
         orders += instance.restartOrder.map { [$0] } ?? []
         switch reason {
         case .deploymentChanged, .removed: orders.append(strategy)
@@ -21,8 +20,7 @@ extension ReplicatedState {
         case .preempted where instance.revision != revision: orders.append(strategy)
         default: break
         }
-        return Replacement(
-            reason, orders.reduce(orders.first ?? Strategy()) { $0.combined(with: $1) })
+        return Replacement(reason, orders.reduce(orders.first ?? Strategy()) { $0.combined(with: $1) })
     }
 
     private func reasonToReplace(_ instance: Instance) -> EndReason? {
@@ -32,15 +30,12 @@ extension ReplicatedState {
             let taker = plan?.groups.first {
                 $0.role.isEngine && $0.nodes.contains(where: instance.has)
             }
-            return instance.role.isEngine
-                ? taker.map { .preempted(by: $0.name) } ?? .planChanged : .planChanged
+            return instance.role.isEngine ? taker.map { .preempted(by: $0.name) } ?? .planChanged : .planChanged
         }
         let differs = planned != instance.assignment
         if differs, instance.revision != revision { return .deploymentChanged }
         // A router has nothing to gain from an end if it has no other node.
-        if let place = cordonedRank(of: instance.assignment, .drain),
-            instance.role.isEngine || differs
-        {
+        if let place = cordonedRank(of: instance.assignment, .drain), instance.role.isEngine || differs {
             return .drained(place)
         }
         if differs, let place = faultyRank(of: instance.assignment) {
@@ -75,9 +70,7 @@ extension ReplicatedState {
     public func occupants(of group: Assignment) -> [Instance] {
         guard group.role.isEngine else { return [] }
         return instances.filter { other in
-            guard other.role.isEngine,
-                other.isRetired || other.isRunning && other.name != group.name
-            else {
+            guard other.role.isEngine, other.isRetired || other.isRunning && other.name != group.name else {
                 return false
             }
             return group.ranks.contains { rank in
@@ -134,7 +127,6 @@ extension ReplicatedState {
 extension [Instance] {
     /// Whether these instances together can answer a request.
     var canServe: Bool {
-        contains { $0.role == .mixed }
-            || contains { $0.role == .prefill } && contains { $0.role == .decode }
+        contains { $0.role == .mixed } || contains { $0.role == .prefill } && contains { $0.role == .decode }
     }
 }

@@ -70,7 +70,8 @@ public struct ClusterEvent: Codable, Hashable, Sendable {
     /// The published names, by which operators select events.
     public enum Kind: String, Codable, Hashable, Sendable, CaseIterable {
         case deployed, planned, launched, ended, failed, settled, stopped, started, restarted
-        /// A generation is being replaced, gets its first requests, gets no more, or stays after all. A change is rolled back.
+        /// A generation is being replaced, gets its first requests, gets no more, or stays after all. A change is
+        /// rolled back.
         case retired, admitted, withdrawn, reinstated, undone
         /// A generation fails its tests, and gets no requests until it is admitted again.
         case ejected
@@ -92,7 +93,8 @@ public struct ClusterEvent: Codable, Hashable, Sendable {
         case recovered
         /// The operator gave an order that changes no replicated state.
         case ordered
-        /// The operator made or withdrew a join token, a node joined with it, or the operator revoked the key of a node.
+        /// The operator made or withdrew a join token, a node joined with it, or the operator revoked the key of a
+        /// node.
         case invited, uninvited, identified, revoked
 
         /// No request is answered, or requests are answered again.
@@ -206,8 +208,7 @@ extension ReplicatedState {
 
     /// Adds an event to the event list.
     mutating func note(_ stamp: Stamp, _ content: ClusterEvent.Content) {
-        let event = ClusterEvent(
-            sequence: nextSequence, time: stamp.time, content: content, askedBy: stamp.askedBy)
+        let event = ClusterEvent(sequence: nextSequence, time: stamp.time, content: content, askedBy: stamp.askedBy)
         events.append(event)
         nextSequence += 1
         let kind = event.kind

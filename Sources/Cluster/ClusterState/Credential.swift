@@ -68,9 +68,7 @@ public struct Credential: Hashable, Sendable {
     /// Why an agent with that key may not speak as this node. Nil if it may.
     ///
     /// The two flags say what the agent has proved.
-    public func refusal(
-        to key: NodeKey, knowsSecret: Bool, knowsToken: Bool, at now: WallTime
-    ) -> Refusal? {
+    public func refusal(to key: NodeKey, knowsSecret: Bool, knowsToken: Bool, at now: WallTime) -> Refusal? {
         if key == self.key {
             return !isRevoked ? nil : token?.isUsed == false ? .revokedKey : .revoked
         }

@@ -1,5 +1,5 @@
-// What follows from the failures of a group: the pause before its next start, the nodes that it leaves, and whether it may be
-// given up. `FailureSeries` judges the failures, and this file keeps the result in the state.
+// What follows from the failures of a group: the pause before its next start, the nodes that it leaves, and whether it
+// may be given up. `FailureSeries` judges the failures, and this file keeps the result in the state.
 
 public import Base
 public import Diagnosis
@@ -20,8 +20,7 @@ extension ReplicatedState {
     /// Whether a launch of the group has failed under the revision in force, and none has served steadily since.
     func hasFailed(_ group: GroupName) -> Bool {
         let record = record(of: group)
-        guard record.failures > 0, let failure = record.lastFailure,
-            let since = revisions.last?.time
+        guard record.failures > 0, let failure = record.lastFailure, let since = revisions.last?.time
         else { return false }
         return failure.time > since
     }
@@ -46,9 +45,7 @@ extension ReplicatedState {
     }
 
     /// Changes the failures of a group, and taints the nodes to which they then point.
-    mutating func changeSeries(
-        of group: GroupName, at time: WallTime, _ change: (inout FailureSeries) -> Void
-    ) {
+    mutating func changeSeries(of group: GroupName, at time: WallTime, _ change: (inout FailureSeries) -> Void) {
         let before = suspicion(at: time)
         update(group) { change(&$0.series) }
         let after = suspicion(at: time)
@@ -109,8 +106,7 @@ extension ReplicatedState {
 
     mutating func giveUp(_ group: GroupName, _ stamp: Stamp) {
         let record = record(of: group)
-        guard var cause = record.failureOfLatest?.cause ?? record.lastEnd.map({ EndCause($0) })
-        else { return }
+        guard var cause = record.failureOfLatest?.cause ?? record.lastEnd.map({ EndCause($0) }) else { return }
         update(group) { $0.isGivenUp = true }
         cause.logTail = cause.quotedLog
         note(stamp, .gaveUp(record.id, cause, restartRule(of: group)))

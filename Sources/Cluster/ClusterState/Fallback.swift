@@ -23,15 +23,14 @@ public struct ReturnTimes: Hashable, Sendable {
 }
 
 extension ReplicatedState {
-    /// Nil unless a fallback runs that will end by itself. Each failed return doubles the longest wait, up to three times.
+    /// Nil unless a fallback runs that will end by itself. Each failed return doubles the longest wait, up to three
+    /// times.
     public var returnTimes: ReturnTimes? {
-        guard isFallback, let since = fallback.fitsSince, let wanted = wantedRevision?.deployment
-        else { return nil }
+        guard isFallback, let since = fallback.fitsSince, let wanted = wantedRevision?.deployment else { return nil }
         let load = wanted.profile.roles.compactMap { expectedLoad(of: $0.role.group(0)) }.max()
         let wait = max(timing.returnHold, (load ?? .zero) * 10)
         let begin = since + wait * ((1 << min(fallback.failedReturns, 3)) - 1)
-        return ReturnTimes(
-            withoutInterruption: begin, earliest: begin + timing.returnHold, latest: begin + wait)
+        return ReturnTimes(withoutInterruption: begin, earliest: begin + timing.returnHold, latest: begin + wait)
     }
 
     /// The fallback whose engines answer the requests. It may do so while the next revision loads.

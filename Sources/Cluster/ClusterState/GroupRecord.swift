@@ -29,7 +29,8 @@ public struct GroupRecord: Hashable, Sendable {
     /// The other cluster from which this group last took over engines. The generation numbers continue from there.
     public var formerCluster: ClusterNumber?
 
-    /// The fingerprints of the errors that the doctor's checks found while the group served. They block no launch of it.
+    /// The fingerprints of the errors that the doctor's checks found while the group served. They block no launch of
+    /// it.
     public var harmlessErrors: [String] = []
     /// Whether it was failing when an operator changed the deployment, and has not served steadily since.
     public var failedBeforeChange = false

@@ -9,11 +9,12 @@
 //                   ended ◀──────────────────────────────────────────────────────────────
 //                          a failure, a lost node, or an order that does not wait
 //
-// A serving instance that fails its tests is *ejected* if its role has another healthy group. It returns to `serving` when it
-// passes them, or it ends.
+// A serving instance that fails its tests is *ejected* if its role has another healthy group. It returns to `serving`
+// when it passes them, or it ends.
 //
-// A serving instance *retires* when its turn in a rollout has come. It keeps its stage, but its group launches a successor.
-// If the successor fails or the order is taken back, the instance is reinstated. Lifecycle.swift makes these transitions.
+// A serving instance *retires* when its turn in a rollout has come. It keeps its stage, but its group launches a
+// successor. If the successor fails or the order is taken back, the instance is reinstated. Lifecycle.swift makes these
+// transitions.
 
 public import Base
 public import Planning

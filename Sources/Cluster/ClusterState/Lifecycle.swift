@@ -11,7 +11,8 @@ extension ReplicatedState {
     // MARK: - Beginnings
 
     /// Launches the next generation of a group that has no current instance.
-    /// `stoppedAt` is when the last process of the previous generation ended. With `mustPass`, it gets requests only after a test.
+    /// `stoppedAt` is when the last process of the previous generation ended. With `mustPass`, it gets requests only
+    /// after a test.
     public mutating func launch(
         _ group: Assignment, sglang: Version? = nil, transfer: TransferRule? = nil,
         stoppedAt: WallTime? = nil, mustPass: Bool = false, _ stamp: Stamp
@@ -19,12 +20,9 @@ extension ReplicatedState {
         let record = record(of: group.name)
         let id = InstanceID(group.name, record.nextGeneration)
         // After the first start, a successor, an added group and a changed launch get requests only after a test.
-        let isNew =
-            record.needsTest || isChanged(group)
-            || record.generation == .none && provenRevision > 0
+        let isNew = record.needsTest || isChanged(group) || record.generation == .none && provenRevision > 0
         var new = Instance(
-            id: id, assignment: group, revision: revision,
-            stage: .loading(needsTest: isNew && group.role.isEngine))
+            id: id, assignment: group, revision: revision, stage: .loading(needsTest: isNew && group.role.isEngine))
         new.workers = group.role == .router ? initialWorkers : []
         (new.sglang, new.launchedAt, new.pairing.rule) = (sglang, stamp.time, transfer)
         begin(id, new)
@@ -39,8 +37,7 @@ extension ReplicatedState {
             $0.needsTest = needsTest
             $0.restarts += isRestart ? 1 : 0
         }
-        restartHistory.launched(
-            group.name, id.generation, epoch: epoch, stoppedAt: stoppedAt, at: stamp.time)
+        restartHistory.launched(group.name, id.generation, epoch: epoch, stoppedAt: stoppedAt, at: stamp.time)
         note(stamp, .launched(group.name, id.generation, after: record.lastEnd))
     }
 
@@ -50,8 +47,7 @@ extension ReplicatedState {
         _ id: InstanceID, _ group: Assignment?, of cluster: ClusterNumber? = nil, _ stamp: Stamp
     ) {
         let adopted = group.map { group in
-            var new = Instance(
-                id: id, assignment: group, revision: revision, stage: .loading(needsTest: false))
+            var new = Instance(id: id, assignment: group, revision: revision, stage: .loading(needsTest: false))
             new.workers = group.role == .router ? plan?.workers ?? [] : []
             if let owner = group.storeOwner, sharesStore {
                 new.storeGeneration =
@@ -77,19 +73,17 @@ extension ReplicatedState {
         }
     }
 
-    /// The workers with which a router starts. It waits for those that still load. During a rollout it gets only those that
-    /// may have requests.
+    /// The workers with which a router starts. It waits for those that still load. During a rollout it gets only those
+    /// that may have requests.
     private var initialWorkers: [PlannedWorker] {
-        instances.contains { $0.isRetired || $0.isPending || $0.isEjected }
-            ? lastingWorkers : plan?.workers ?? []
+        instances.contains { $0.isRetired || $0.isPending || $0.isEjected } ? lastingWorkers : plan?.workers ?? []
     }
 
-    /// The engines that take traffic, except retired ones whose successors do too. A router with fixed workers gets these,
-    /// so that one restart adds the successor and drops the predecessor.
+    /// The engines that take traffic, except retired ones whose successors do too. A router with fixed workers gets
+    /// these, so that one restart adds the successor and drops the predecessor.
     var lastingWorkers: [PlannedWorker] {
         instances.filter {
-            $0.takesTraffic && $0.role.isEngine
-                && !($0.isRetired && current(of: $0.name)?.takesTraffic ?? false)
+            $0.takesTraffic && $0.role.isEngine && !($0.isRetired && current(of: $0.name)?.takesTraffic ?? false)
         }.map { PlannedWorker($0.assignment) }
     }
 
@@ -187,9 +181,7 @@ extension ReplicatedState {
     // MARK: - Ends
 
     /// Ends a running instance. `failedAt` is when the failure happened, if known.
-    public mutating func end(
-        _ id: InstanceID, _ cause: EndCause, failedAt: WallTime? = nil, _ stamp: Stamp
-    ) {
+    public mutating func end(_ id: InstanceID, _ cause: EndCause, failedAt: WallTime? = nil, _ stamp: Stamp) {
         guard let old = instance(id), old.isRunning else { return }
         // Only an instance that ends as planned has time for its requests.
         let drains = old.retirement.map { $0.reason == cause.reason && !$0.strategy.isAtOnce }
@@ -215,9 +207,7 @@ extension ReplicatedState {
     }
 
     /// Opens the record of a restart. A removed group has none.
-    private mutating func openRestart(
-        of old: Instance, _ cause: EndCause, failedAt: WallTime?, _ stamp: Stamp
-    ) {
+    private mutating func openRestart(of old: Instance, _ cause: EndCause, failedAt: WallTime?, _ stamp: Stamp) {
         guard cause.reason != .removed else { return }
         // Only an operator changes the deployment or drains a node. Other plan changes are automatic.
         let isOrderedChange =

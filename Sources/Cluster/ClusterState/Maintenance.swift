@@ -1,5 +1,6 @@
-// The progress of `glm-agent maintain`. The command carries a maintenance out, because only it may run code on a node. It holds a
-// lease meanwhile. If the command disappears, for example because its own node reboots, the leader gives back what it has taken.
+// The progress of `glm-agent maintain`. The command carries a maintenance out, because only it may run code on a node.
+// It holds a lease meanwhile. If the command disappears, for example because its own node reboots, the leader gives
+// back what it has taken.
 
 public import Base
 import Planning
@@ -121,8 +122,7 @@ extension TaintRules {
         }
         let isBooting = maintenance.turns.contains { seen.absences[$0.node] != nil }
         guard
-            situation.hasPassed(
-                isBooting ? Maintenance.bootLimit : Maintenance.lease, stamp.time - renewedAt),
+            situation.hasPassed(isBooting ? Maintenance.bootLimit : Maintenance.lease, stamp.time - renewedAt),
             situation.hasPassed(Maintenance.renewal * 2, seen.leadsFor)
         else { return }
         next.expireMaintenance(stamp)

@@ -42,7 +42,8 @@ public struct Strategy: Codable, Hashable, Sendable {
 
     public static let atOnce = Strategy(isAtOnce: true)
 
-    /// The strategy for an instance that two orders replace. Haste and consent count if one order has them. So does a ban.
+    /// The strategy for an instance that two orders replace. Haste and consent count if one order has them. So does a
+    /// ban.
     func combined(with other: Strategy) -> Strategy {
         Strategy(
             isAtOnce: isAtOnce || other.isAtOnce, mayBorrow: mayBorrow && other.mayBorrow,
@@ -150,9 +151,7 @@ extension ReplicatedState {
 
     // An order that changes nothing succeeds, so scripts may repeat it.
 
-    private mutating func cordon(
-        _ node: NodeID, _ kind: Cordon, _ strategy: Strategy, _ stamp: Stamp
-    ) {
+    private mutating func cordon(_ node: NodeID, _ kind: Cordon, _ strategy: Strategy, _ stamp: Stamp) {
         if kind.isDraining, strategy.isAtOnce { hurry { $0.has(node) } }
         guard holds(.cordon(node, kind, strategy)) == nil else { return }
         let strongest = max(kind, cordon(of: node) ?? kind)

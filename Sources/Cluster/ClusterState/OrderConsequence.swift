@@ -68,8 +68,7 @@ extension ReplicatedState {
     public func holds(_ order: Order) -> OrderConsequence.Fact? {
         switch order {
         case .apply(let new, let wanted)
-        where new == deployment
-            && (wanted == strategy || provenRevision == revision && !wanted.isAtOnce):
+        where new == deployment && (wanted == strategy || provenRevision == revision && !wanted.isAtOnce):
             .deployed(profile: new.profile.name)
         case .scale(let counts, let strategy):
             deployment(scaledTo: counts).flatMap { holds(.apply($0, strategy)) }

@@ -1,8 +1,9 @@
-// Which prefill and decode groups may work together. The limits come from the installed MemFabric (memfabric.yaml), and are
-// agreed with the launch.
+// Which prefill and decode groups may work together. The limits come from the installed MemFabric (memfabric.yaml), and
+// are agreed with the launch.
 //
-// Before MemFabric 1.1.3, all groups share the transfer store in the memory of its owner. When the owner ends, everything that
-// the groups wrote there is lost. They may fail to connect to a new store, so they restart together with it.
+// Before MemFabric 1.1.3, all groups share the transfer store in the memory of its owner. When the owner ends,
+// everything that the groups wrote there is lost. They may fail to connect to a new store, so they restart together
+// with it.
 
 public import Base
 import Planning
@@ -20,9 +21,7 @@ public struct TransferRule: Hashable, Sendable {
 extension TransferRule {
     public init(_ version: Version) {
         let known = MemFabric.behaviour(of: version)
-        self.init(
-            version: version, sharesStore: known.sharesStore, decodeRankLimit: known.decodeRankLimit
-        )
+        self.init(version: version, sharesStore: known.sharesStore, decodeRankLimit: known.decodeRankLimit)
     }
 
     var rankLimitReason: EndReason? {
@@ -47,9 +46,7 @@ extension ReplicatedState {
     /// were together in one revision.
     public func canPair(_ one: Instance, _ other: Instance) -> Bool {
         guard one.role != other.role, one.role.isEngine, other.role.isEngine else { return true }
-        if one.pairing.isAtRankLimit && other.isPending
-            || other.pairing.isAtRankLimit && one.isPending
-        {
+        if one.pairing.isAtRankLimit && other.isPending || other.pairing.isAtRankLimit && one.isPending {
             return false
         }
         guard one.revision != other.revision, let first = deployment(ofRevision: one.revision),
@@ -62,8 +59,7 @@ extension ReplicatedState {
     func isObsolete(_ instance: Instance) -> Bool {
         guard instance.role.isEngine else { return false }
         if instance.pairing.isAtRankLimit { return true }
-        guard instance.revision != revision, let old = deployment(ofRevision: instance.revision),
-            let deployment
+        guard instance.revision != revision, let old = deployment(ofRevision: instance.revision), let deployment
         else { return false }
         return !old.canPair(with: deployment)
     }
@@ -133,16 +129,14 @@ extension ReplicatedState {
         }
         guard !marked.isEmpty, let plan,
             groups.allSatisfy({ group in
-                group.name.role != .decode
-                    || current(of: group.name)?.takesTraffic ?? !plan.contains(group.name)
+                group.name.role != .decode || current(of: group.name)?.takesTraffic ?? !plan.contains(group.name)
             })
         else { return }
         for prefill in marked { update(prefill.id) { $0.pairing.isAtRankLimit = false } }
     }
 
     private func deviceCount(of instance: Instance) -> Int {
-        guard let role = deployment(ofRevision: instance.revision)?.profile.role(instance.role)
-        else { return 0 }
+        guard let role = deployment(ofRevision: instance.revision)?.profile.role(instance.role) else { return 0 }
         return instance.nodes.count * role.devices.devices(ofGroup: instance.assignment.index).count
     }
 
@@ -155,8 +149,7 @@ extension ReplicatedState {
         guard rules.isEmpty else { return rules.contains(where: \.sharesStore) }
         let launches = instances.filter { $0.assignment.store != nil && $0.role.isEngine }
         let never = WallTime(millisecondsSinceEpoch: .min)
-        return launches.max { $0.launchedAt ?? never < $1.launchedAt ?? never }?.pairing.rule?
-            .sharesStore ?? true
+        return launches.max { $0.launchedAt ?? never < $1.launchedAt ?? never }?.pairing.rule?.sharesStore ?? true
     }
 
     /// The groups that use the transfer store of this group, in the plan's order; empty if the group does not own a
@@ -166,8 +159,8 @@ extension ReplicatedState {
         return plan.groups.filter { $0.needs.contains(group) }.map(\.name)
     }
 
-    /// Why a running instance must end at once because of the store. If the operator stopped the owner, the other groups
-    /// keep running, because connected groups keep each other's addresses.
+    /// Why a running instance must end at once because of the store. If the operator stopped the owner, the other
+    /// groups keep running, because connected groups keep each other's addresses.
     func lostStore(of instance: Instance) -> EndReason? {
         guard let launchedWith = instance.storeGeneration,
             let owner = instance.assignment.storeOwner, sharesStore,
@@ -185,9 +178,9 @@ extension ReplicatedState {
         return isReplaced || isWanted(owner) ? .storeLost(owner: owner, ended: ended) : nil
     }
 
-    /// Why a group cannot be launched yet because of the store. The store must run first. A new store may start only after
-    /// every group that used the old one has ended. A store in its own process must already serve. Otherwise rank 0 of the
-    /// prefill group on the same node, which also tries to open a store, may take the port first.
+    /// Why a group cannot be launched yet because of the store. The store must run first. A new store may start only
+    /// after every group that used the old one has ended. A store in its own process must already serve. Otherwise rank
+    /// 0 of the prefill group on the same node, which also tries to open a store, may take the port first.
     func awaitedStore(of group: Assignment) -> GroupWait? {
         guard let owner = group.storeOwner, sharesStore else { return nil }
         guard owner == group.name else {
@@ -199,7 +192,6 @@ extension ReplicatedState {
             return .store(owner: owner, isStopped: !isWanted(owner))
         }
         let sharers = sharers(ofStoreIn: owner)
-        return running.first { sharers.contains($0.name) && $0.storeGeneration != nil }
-            .map { .storeSharer($0.name) }
+        return running.first { sharers.contains($0.name) && $0.storeGeneration != nil }.map { .storeSharer($0.name) }
     }
 }

@@ -14,9 +14,7 @@ public struct Pause: Codable, Hashable, Sendable {
 // The events have the form `external`, because an agent of 2.0.0 could not read a new one.
 extension ReplicatedState {
     mutating func pause(for time: Duration?, _ stamp: Stamp) {
-        pause = Pause(
-            since: pause?.since ?? stamp.time, until: time.map { stamp.time + $0 },
-            askedBy: stamp.askedBy)
+        pause = Pause(since: pause?.since ?? stamp.time, until: time.map { stamp.time + $0 }, askedBy: stamp.askedBy)
         let limit = pause?.until.map { " until \($0.secondText)" } ?? ""
         note(stamp, .ordered(.external("a pause of all repairs" + limit)))
     }
@@ -24,9 +22,7 @@ extension ReplicatedState {
     mutating func resume(_ stamp: Stamp) {
         guard let ended = pause.take() else { return }
         let isOver = ended.until.map { $0 <= stamp.time } ?? false
-        note(
-            stamp,
-            .ordered(.external("the end of the pause" + (isOver ? ", by its time limit" : ""))))
+        note(stamp, .ordered(.external("the end of the pause" + (isOver ? ", by its time limit" : ""))))
     }
 }
 

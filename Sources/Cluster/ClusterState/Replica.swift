@@ -1,6 +1,6 @@
-// The tables of the state as rows of the store. A replica stores every row, and reads those that it understands. A row that
-// it cannot read is missing from its state, but not from its store. So it stays equal to the others, and passes the row on.
-// Protocols/wire.cddl lists the keys.
+// The tables of the state as rows of the store. A replica stores every row, and reads those that it understands. A row
+// that it cannot read is missing from its state, but not from its store. So it stays equal to the others, and passes
+// the row on. Protocols/wire.cddl lists the keys.
 
 import Base
 public import CBOR
@@ -42,8 +42,7 @@ public struct Replica: Sendable {
     /// The transaction that makes `next` the state. It deletes the ``gaps``, because `next` was decided without them.
     public func transaction(to next: ReplicatedState) -> Transaction {
         Transaction(
-            basedOn: store.version,
-            writes: gaps.map { Write($0, nil) } + Table.all.flatMap { $0.writes(state, next) })
+            basedOn: store.version, writes: gaps.map { Write($0, nil) } + Table.all.flatMap { $0.writes(state, next) })
     }
 
     private mutating func read(_ write: Write) {
@@ -98,9 +97,7 @@ private struct Table: Sendable {
         list("departure", \.roster.departures, check: { $0.node.validationError }),
         list("revision", \.revisions, key: { $0.number.key }, check: { counterError($0.number) }),
         list("group", \.groups, key: { $0.name.name }, check: { $0.validationError }),
-        list(
-            "instance", \.instances, key: { "\($0.name) \($0.generation.value.key)" },
-            check: { $0.validationError }),
+        list("instance", \.instances, key: { "\($0.name) \($0.generation.value.key)" }, check: { $0.validationError }),
         list("taint", \.taints, key: { $0.key }),
         list("event", \.events, key: { $0.sequence.key }),
         list("restart", \.restartHistory.records, key: { $0.number.key }),
@@ -113,8 +110,7 @@ private struct Table: Sendable {
         check: @escaping @Sendable (Value) -> ValidationError? = { _ in nil }
     ) -> Table {
         Table(name: name) { old, new in
-            old[keyPath: path] == new[keyPath: path]
-                ? [] : [Write(name, new[keyPath: path].encoded)]
+            old[keyPath: path] == new[keyPath: path] ? [] : [Write(name, new[keyPath: path].encoded)]
         } insert: { state, _, key, bytes in
             guard key == name else { return .wrongKey }
             guard let value = try? Value(decoding: bytes) as Value? else { return .unreadable }

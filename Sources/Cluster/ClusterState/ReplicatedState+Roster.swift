@@ -24,9 +24,7 @@ extension ReplicatedState {
         }
     }
 
-    private mutating func admit(_ stamp: Stamp, _ new: ConfiguredNode, hasToken: Bool = false)
-        -> OrderRefusal?
-    {
+    private mutating func admit(_ stamp: Stamp, _ new: ConfiguredNode, hasToken: Bool = false) -> OrderRefusal? {
         if let refusal = reasonNotToAdmit(new, hasToken: hasToken) { return refusal }
         var entry = Roster.Entry(new)
         // A removed node may come back with another key and the secret. A node with a token does not have the secret.
@@ -45,8 +43,7 @@ extension ReplicatedState {
         guard roster.isAgreed else { return .noRoster }
         if roster.nodes.contains(new) { return hasToken ? nil : .redundant }
         if !hasToken, roster.credentials[new.node]?.isRevoked == true { return .revoked(new.node) }
-        let member =
-            roster.entry(of: new.node)?.node ?? roster.nodes.first { $0.address == new.address }
+        let member = roster.entry(of: new.node)?.node ?? roster.nodes.first { $0.address == new.address }
         return member.map { .conflict(new: new, member: $0) }
     }
 
@@ -79,9 +76,7 @@ extension ReplicatedState {
     /// A node leads in a term.
     /// `unasked` are the nodes that could not be asked for their log summary when this leader began the cluster or
     /// continued it without most of its voters.
-    public mutating func elected(
-        _ node: NodeID, term: UInt64, unasked: [NodeID] = [], _ stamp: Stamp
-    ) {
+    public mutating func elected(_ node: NodeID, term: UInt64, unasked: [NodeID] = [], _ stamp: Stamp) {
         guard term > electedTerm else { return }
         (electedTerm, restartHistory.leader) = (term, node)
         if !unasked.isEmpty { self.unasked = unasked.sorted() }
@@ -121,9 +116,7 @@ extension ReplicatedState {
         if roster.entries != before { roster.serial += 1 }
     }
 
-    private mutating func invite(_ stamp: Stamp, _ node: ConfiguredNode, _ token: JoinToken)
-        -> OrderRefusal?
-    {
+    private mutating func invite(_ stamp: Stamp, _ node: ConfiguredNode, _ token: JoinToken) -> OrderRefusal? {
         if !roster.nodes.contains(node), let refusal = admit(stamp, node, hasToken: true) {
             return refusal
         }

@@ -1,5 +1,6 @@
-// The agreed state of the cluster, as tables. Only the leader changes it: `reconcile` and the orders of operators make the
-// next state from a copy, and the log carries the rows that differ (Replica.swift). The state contains no observations:
+// The agreed state of the cluster, as tables. Only the leader changes it: `reconcile` and the orders of operators make
+// the next state from a copy, and the log carries the rows that differ (Replica.swift). The state contains no
+// observations:
 // nodes report them to the leader, which compares them with this state.
 
 public import Base
@@ -66,8 +67,7 @@ public struct ReplicatedState: Hashable, Sendable {
     /// The record of a group; an empty one if the group was never launched.
     public func record(of group: GroupName) -> GroupRecord {
         // A search by index copies only the row that it finds.
-        groups.indices.first { groups[$0].name == group }.map { groups[$0] }
-            ?? GroupRecord(name: group)
+        groups.indices.first { groups[$0].name == group }.map { groups[$0] } ?? GroupRecord(name: group)
     }
 
     /// Whether the operator wants this group to run.

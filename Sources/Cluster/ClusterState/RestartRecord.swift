@@ -161,8 +161,7 @@ public struct RestartHistory: Hashable, Sendable {
     }
 
     mutating func launched(
-        _ group: GroupName, _ generation: Generation, epoch: Epoch, stoppedAt: WallTime?,
-        at time: WallTime
+        _ group: GroupName, _ generation: Generation, epoch: Epoch, stoppedAt: WallTime?, at time: WallTime
     ) {
         changeLast(of: group) { record in
             guard record.launched == nil, record.ended < generation else { return }
@@ -186,9 +185,7 @@ public struct RestartHistory: Hashable, Sendable {
         }
     }
 
-    mutating func diagnosed(
-        _ group: GroupName, _ generation: Generation, _ diagnosis: FailureDiagnosis
-    ) {
+    mutating func diagnosed(_ group: GroupName, _ generation: Generation, _ diagnosis: FailureDiagnosis) {
         changeLast(of: group) { record in
             guard record.ended == generation else { return }
             (record.failure, record.die) = (diagnosis.kind, diagnosis.die)

@@ -1,7 +1,7 @@
-// Each change of the deployment is a revision. The file of the first leader seeds revision 1. After that, only an operator or a
-// rollback changes what is *wanted*. A fallback and the return from it are revisions too, but they stand for the wanted one.
-// A revision is *proven* when all its roles have served, and *good* when they have given right answers for `settle_after`.
-// The state keeps the newest revisions, and every revision that a group still runs.
+// Each change of the deployment is a revision. The file of the first leader seeds revision 1. After that, only an
+// operator or a rollback changes what is *wanted*. A fallback and the return from it are revisions too, but they stand
+// for the wanted one. A revision is *proven* when all its roles have served, and *good* when they have given right
+// answers for `settle_after`. The state keeps the newest revisions, and every revision that a group still runs.
 
 public import Base
 import CBOR
@@ -68,7 +68,8 @@ extension ReplicatedState {
         return revisions.last { $0.number == number }
     }
 
-    /// The revision that a rollback restores. While none is good yet, it is the last one that served before the wanted one.
+    /// The revision that a rollback restores. While none is good yet, it is the last one that served before the wanted
+    /// one.
     public var lastGood: Revision? {
         if let good = revisions.last(where: { $0.isGood && !isFallback($0) }) { return good }
         guard let wanted = wantedRevision else { return nil }
@@ -179,8 +180,7 @@ extension ReplicatedState {
 
     /// Whether the revision in force launches a group differently than the proven one.
     func isChanged(_ group: Assignment) -> Bool {
-        provenRevision != revision
-            && deployment(ofRevision: provenRevision).map { !$0.runsTheSame(group) } ?? false
+        provenRevision != revision && deployment(ofRevision: provenRevision).map { !$0.runsTheSame(group) } ?? false
     }
 
     // MARK: - New revisions
@@ -212,9 +212,7 @@ extension ReplicatedState {
         return nil
     }
 
-    mutating func add(
-        _ new: Deployment, by author: Revision.Author, _ strategy: Strategy, _ stamp: Stamp
-    ) {
+    mutating func add(_ new: Deployment, by author: Revision.Author, _ strategy: Strategy, _ stamp: Stamp) {
         let (number, name) = (revision + 1, new.profile.name)
         let event: ClusterEvent.Content =
             switch author {
@@ -229,9 +227,7 @@ extension ReplicatedState {
                 .deployed(revision: number, profile: name, atOnce: strategy.isAtOnce)
             }
         revisions.append(
-            Revision(
-                number: number, time: stamp.time, author: author, deployment: new,
-                strategy: strategy))
+            Revision(number: number, time: stamp.time, author: author, deployment: new, strategy: strategy))
         note(stamp, event)
         trimHistory()
     }

@@ -82,9 +82,7 @@ extension Roster {
 
     /// The credentials of the current and the removed nodes. Empty credentials are left out.
     public var credentials: [NodeID: Credential] {
-        let all =
-            entries.map { ($0.node.node, $0.credential) }
-            + departures.map { ($0.node.node, $0.credential) }
+        let all = entries.map { ($0.node.node, $0.credential) } + departures.map { ($0.node.node, $0.credential) }
         return Dictionary(all.filter { $0.1 != Credential() }) { first, _ in first }
     }
 

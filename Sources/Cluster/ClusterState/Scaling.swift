@@ -20,8 +20,7 @@ extension ReplicatedState {
     /// The deployment in force with these numbers. Nil before the first deployment.
     public func deployment(scaledTo counts: [RoleCount]) -> Deployment? {
         guard var scaled = deployment else { return nil }
-        scaled.profile = scaled.profile.scaled(
-            to: counts.reduce(into: [:]) { $0[$1.role] = $1.groups })
+        scaled.profile = scaled.profile.scaled(to: counts.reduce(into: [:]) { $0[$1.role] = $1.groups })
         return scaled
     }
 
@@ -32,9 +31,7 @@ extension ReplicatedState {
         return counts.first { !roles.contains($0.role) }.map { .unknownRole($0.role, known: roles) }
     }
 
-    mutating func scale(_ counts: [RoleCount], _ strategy: Strategy, _ stamp: Stamp)
-        -> OrderRefusal?
-    {
+    mutating func scale(_ counts: [RoleCount], _ strategy: Strategy, _ stamp: Stamp) -> OrderRefusal? {
         if let refusal = refusal(toScale: counts) { return refusal }
         guard let scaled = deployment(scaledTo: counts) else { return .redundant }
         return deploy(scaled, strategy, stamp)

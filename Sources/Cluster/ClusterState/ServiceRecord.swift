@@ -88,8 +88,7 @@ public struct ServiceRecord: Hashable, Sendable {
     public func downtime(by cause: Service.Cause, at now: WallTime) -> Duration {
         var record = self
         record.count(until: now)
-        return .milliseconds(
-            record.downtimes.filter { $0.cause == cause }.reduce(0) { $0 &+ $1.milliseconds })
+        return .milliseconds(record.downtimes.filter { $0.cause == cause }.reduce(0) { $0 &+ $1.milliseconds })
     }
 
     /// Adds the current outage to its days, and drops all other days than the last ones.
@@ -99,8 +98,7 @@ public struct ServiceRecord: Hashable, Sendable {
         let today = end / Self.dayMilliseconds
         let days = (today - Int64(Self.days) + 1)...today
         downtimes.removeAll { !days.contains($0.day) }
-        guard current?.level == .notServing, let cause = current?.cause,
-            let begin = causeSince?.millisecondsSinceEpoch
+        guard current?.level == .notServing, let cause = current?.cause, let begin = causeSince?.millisecondsSinceEpoch
         else { return }
         for day in days {
             let from = max(begin, day * Self.dayMilliseconds)
@@ -119,8 +117,7 @@ extension ReplicatedState {
     /// How long the next load of a group will take: as long as its last one, or else as the longest last load of its
     /// role. Nil if no load was measured.
     public func expectedLoad(of group: GroupName) -> Duration? {
-        record(of: group).lastLoad
-            ?? groups.filter { $0.name.role == group.role }.compactMap(\.lastLoad).max()
+        record(of: group).lastLoad ?? groups.filter { $0.name.role == group.role }.compactMap(\.lastLoad).max()
     }
 
     public mutating func countFailedRequests(_ count: UInt64) {
@@ -128,9 +125,7 @@ extension ReplicatedState {
     }
 
     /// Records another level or cause. Only another level is an event.
-    public mutating func recordService(
-        _ new: Service, _ capacity: [RoleCapacity], since: WallTime, _ stamp: Stamp
-    ) {
+    public mutating func recordService(_ new: Service, _ capacity: [RoleCapacity], since: WallTime, _ stamp: Stamp) {
         guard new != service.current else { return }
         let time = max(since, service.causeSince ?? since)
         // The first start has taken nothing from a client, so it is no event.

@@ -44,9 +44,7 @@ extension ReplicatedState {
     /// The node on which the rank was launched. The name may be short or complete.
     public func nodeOfShard(_ name: String) -> NodeID? {
         guard let shard = newestShard(name) ?? ShardID(directoryName: name) else { return nil }
-        let nodes =
-            instance(shard.id)?.nodes ?? recordedNodes(of: shard.id)
-            ?? latest(of: shard.group)?.nodes ?? []
+        let nodes = instance(shard.id)?.nodes ?? recordedNodes(of: shard.id) ?? latest(of: shard.group)?.nodes ?? []
         return nodes.indices.contains(shard.rank.value) ? nodes[shard.rank.value] : nil
     }
 

@@ -28,7 +28,8 @@ extension ReplicatedState {
         return view
     }
 
-    /// Whether a group of another role waits for a silent node. A group that outlasts that wait works without the agent.
+    /// Whether a group of another role waits for a silent node. A group that outlasts that wait works without the
+    /// agent.
     public func isPartnerSilent(of instance: Instance, _ absences: [NodeID: Absence]) -> Bool {
         guard instance.role.isEngine else { return false }
         return absences.contains { node, absence in
@@ -46,8 +47,7 @@ extension ReplicatedState {
         var engine = CanaryEngine(instance.shard(.master))
         engine.revision = instance.revision
         engine.rightAnswers = answers ?? []
-        engine.hasRandomWeights =
-            deployment(ofRevision: instance.revision)?.policy.hasRandomWeights ?? false
+        engine.hasRandomWeights = deployment(ofRevision: instance.revision)?.policy.hasRandomWeights ?? false
         engine.isTestable = answers != nil
         // A changed engine gets requests before its test if nothing else serves. It must pass all the same.
         let isUntried =

@@ -1,5 +1,6 @@
-// Every reason to keep ranks away from a node is a taint, with one of the three effects of Kubernetes. An operator's taint
-// lasts until the operator removes it. A taint that rests on a suspicion only prefers other nodes, and it expires.
+// Every reason to keep ranks away from a node is a taint, with one of the three effects of Kubernetes. An operator's
+// taint lasts until the operator removes it. A taint that rests on a suspicion only prefers other nodes, and it
+// expires.
 
 public import Doctor
 public import Base
@@ -191,9 +192,7 @@ extension ReplicatedState {
             repeats = old.isInForce(at: time) ? earlier : min(earlier + 1, Self.repeatLimit)
             taints.removeAll { $0 == old }
         }
-        taint(
-            node, .failures(of: group), at: time, for: FailureSeries.memory * (1 << repeats),
-            repeats: repeats)
+        taint(node, .failures(of: group), at: time, for: FailureSeries.memory * (1 << repeats), repeats: repeats)
     }
 
     /// An expired taint stays, because it makes the next one longer.

@@ -38,8 +38,7 @@ extension Order {
 extension GroupRecord {
     var validationError: ValidationError? {
         let counts = [series.count, series.failedStarts].map { UInt64(truncatingIfNeeded: $0) }
-        return name.validationError
-            ?? counterError(generation.value, lastGeneration.value, counts[0], counts[1])
+        return name.validationError ?? counterError(generation.value, lastGeneration.value, counts[0], counts[1])
     }
 }
 
@@ -65,8 +64,7 @@ extension Assignment {
             return .invalidRanks
         }
         let endpoints = [http, distInit, bootstrap, store].compactMap { $0 }
-        return name.validationError
-            ?? (ranks.map(\.address) + endpoints.map(\.host)).firstError(addressError)
+        return name.validationError ?? (ranks.map(\.address) + endpoints.map(\.host)).firstError(addressError)
     }
 }
 
@@ -82,8 +80,7 @@ extension ConfiguredNode {
 
 private func addressError(_ text: String) -> ValidationError? {
     let isNumeric = text.allSatisfy { $0.isASCII && $0.isHexDigit || $0 == "." || $0 == ":" }
-    return isNumeric && text.contains { !$0.isHexDigit } && !text.contains("..")
-        ? nil : .invalidAddress
+    return isNumeric && text.contains { !$0.isHexDigit } && !text.contains("..") ? nil : .invalidAddress
 }
 
 extension Array {

@@ -59,8 +59,7 @@ extension RaftMessage.Kind {
     var isPromise: Bool {
         switch self {
         case .preVoteReply, .voteReply, .appendReply, .snapshotReply: true
-        case .preVoteRequest, .voteRequest, .append, .installSnapshot, .snapshotPiece,
-            .snapshotPieceReply, .timeoutNow:
+        case .preVoteRequest, .voteRequest, .append, .installSnapshot, .snapshotPiece, .snapshotPieceReply, .timeoutNow:
             false
         }
     }

@@ -6,9 +6,7 @@ extension DurableState {
     /// Applies a write of the Raft machine. Stops the process if the write would leave a gap in the log.
     public mutating func apply(_ request: PersistRequest) {
         let before = lastIndex
-        invariant(
-            applyIfFitting(request),
-            "write \(request.token.value) leaves a gap after entry \(before)")
+        invariant(applyIfFitting(request), "write \(request.token.value) leaves a gap after entry \(before)")
     }
 
     /// Applies a write in this order: snapshot, truncation, entries, hard state.

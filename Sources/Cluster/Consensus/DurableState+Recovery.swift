@@ -15,22 +15,17 @@ extension DurableState {
     /// Once the node starts, its whole log counts as committed, including entries that no majority had. `commands` are
     /// appended to inform the application. The cluster gets a new number.
     public func recovered(
-        asOnlyVoter node: NodeID, on disk: DiskID?, of cluster: ClusterNumber,
-        commands: [[UInt8]] = []
+        asOnlyVoter node: NodeID, on disk: DiskID?, of cluster: ClusterNumber, commands: [[UInt8]] = []
     ) -> DurableState {
-        guard
-            let participants =
-                Participants(voters: [node], disks: disk.map { [node: $0] }, cluster: cluster)
+        guard let participants = Participants(voters: [node], disks: disk.map { [node: $0] }, cluster: cluster)
         else { return self }
         var state = self
         let term = Term(hardState.term.value + Self.skippedTerms)
         // The node votes for itself, so nobody else can be elected in that term.
         state.hardState = HardState(term: term, votedFor: node)
-        state.entries.append(
-            LogEntry(index: lastIndex.next, term: term, payload: .participants(participants)))
+        state.entries.append(LogEntry(index: lastIndex.next, term: term, payload: .participants(participants)))
         for command in commands {
-            state.entries.append(
-                LogEntry(index: state.lastIndex.next, term: term, payload: .command(command)))
+            state.entries.append(LogEntry(index: state.lastIndex.next, term: term, payload: .command(command)))
         }
         return state
     }

@@ -17,8 +17,7 @@ public struct LogSummary: Hashable, Sendable {
     public let leader: NodeID?
 
     public init(
-        cluster: ClusterNumber?, lastTerm: Term, lastIndex: LogIndex, disk: DiskID?,
-        voterCount: Int, leader: NodeID?
+        cluster: ClusterNumber?, lastTerm: Term, lastIndex: LogIndex, disk: DiskID?, voterCount: Int, leader: NodeID?
     ) {
         self.cluster = cluster
         self.lastTerm = lastTerm
@@ -31,8 +30,7 @@ public struct LogSummary: Hashable, Sendable {
     /// Whether this log is newer than the other by Raft's order (§5.4.1). A log without a cluster is the shortest.
     func isLonger(than other: LogSummary) -> Bool {
         guard cluster != nil else { return false }
-        return other.cluster == nil
-            || (lastTerm, lastIndex) > (other.lastTerm, other.lastIndex)
+        return other.cluster == nil || (lastTerm, lastIndex) > (other.lastTerm, other.lastIndex)
     }
 }
 
@@ -48,12 +46,10 @@ extension LogSummary {
         switch (leader, other.leader) {
         case (nil, nil): return other.isLonger(than: self) ? LogSurvey.longTimeout : nil
         case (nil, _?):
-            return other.voterCount >= voterCount
-                ? LogSurvey.timeout : LogSurvey.longTimeout
+            return other.voterCount >= voterCount ? LogSurvey.timeout : LogSurvey.longTimeout
         case (_?, nil): return nil
         case (let own?, let their?):
-            let isLarger =
-                (other.voterCount, other.lastIndex, theirs) > (voterCount, lastIndex, cluster)
+            let isLarger = (other.voterCount, other.lastIndex, theirs) > (voterCount, lastIndex, cluster)
             return own != their && isLarger ? LogSurvey.timeout : nil
         }
     }

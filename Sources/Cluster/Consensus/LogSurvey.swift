@@ -42,8 +42,7 @@ public struct LogSurvey: Sendable {
     /// That node may lie.
     public func isAlone(_ other: LogSummary, against own: LogSummary) -> Bool {
         let sameCluster = own.cluster.flatMap { clusters[$0] } ?? 0
-        return other.cluster.flatMap { clusters[$0] } == 1
-            && sameCluster >= max(1, own.voterCount / 2)
+        return other.cluster.flatMap { clusters[$0] } == 1 && sameCluster >= max(1, own.voterCount / 2)
     }
 
     /// Whether all these nodes have sent their log summary.
@@ -59,9 +58,7 @@ public struct LogSurvey: Sendable {
     /// `participants` come from the node's log, or from its configuration file if the log has none. `others` are all
     /// other nodes that may have the log of the cluster.
     public mutating func rank(
-        _ logSummary: LogSummary, of local: NodeID, among participants: Participants,
-        others: [NodeID],
-        at now: Instant
+        _ logSummary: LogSummary, of local: NodeID, among participants: Participants, others: [NodeID], at now: Instant
     ) -> LogRank {
         let voters = participants.voters
         let intact = voters.count { voter in
@@ -72,9 +69,7 @@ public struct LogSurvey: Sendable {
         if logSummary.cluster != nil, intact >= participants.quorum.intactSize {
             return .undecided
         }
-        guard
-            voters.count(where: { $0 == local || reported[$0] != nil }) >= participants.quorum.size
-        else {
+        guard voters.count(where: { $0 == local || reported[$0] != nil }) >= participants.quorum.size else {
             enoughSince = nil
             return .undecided
         }

@@ -23,17 +23,13 @@ public struct Participants: Hashable, Sendable {
     /// Returns nil if there is no voter, as nothing could ever be committed, not even new participants. Duplicate names
     /// count once. A node that is both voter and learner is a voter. Disks of other nodes are dropped.
     public init?(
-        voters: [NodeID], learners: [NodeID] = [], disks: [NodeID: DiskID]? = nil,
-        cluster: ClusterNumber? = nil
+        voters: [NodeID], learners: [NodeID] = [], disks: [NodeID: DiskID]? = nil, cluster: ClusterNumber? = nil
     ) {
         guard !voters.isEmpty else { return nil }
-        self.init(
-            quorum: Quorum(voters: voters), learners: learners, disks: disks, cluster: cluster)
+        self.init(quorum: Quorum(voters: voters), learners: learners, disks: disks, cluster: cluster)
     }
 
-    private init(
-        quorum: Quorum, learners: [NodeID], disks: [NodeID: DiskID]?, cluster: ClusterNumber?
-    ) {
+    private init(quorum: Quorum, learners: [NodeID], disks: [NodeID: DiskID]?, cluster: ClusterNumber?) {
         self.cluster = cluster
         self.quorum = quorum
         self.learners = Set(learners).subtracting(quorum.voters).sorted()
@@ -53,8 +49,7 @@ public struct Participants: Hashable, Sendable {
     }
 
     /// The participants of a node that waits to join a cluster: none.
-    static let none = Participants(
-        quorum: Quorum(voters: []), learners: [], disks: nil, cluster: nil)
+    static let none = Participants(quorum: Quorum(voters: []), learners: [], disks: nil, cluster: nil)
 
     /// Sorted by name.
     public var voters: [NodeID] { quorum.voters }
@@ -117,9 +112,7 @@ extension Participants {
             let all = (disks ?? [:]).merging(new) { old, _ in old }
             return .success(with(disks: all))
         case .form(let disks, let number):
-            return .success(
-                Participants(
-                    quorum: quorum, learners: learners, disks: disks, cluster: number))
+            return .success(Participants(quorum: quorum, learners: learners, disks: disks, cluster: number))
         }
     }
 
@@ -133,9 +126,7 @@ extension Participants {
             disks: disks ?? self.disks, cluster: cluster ?? self.cluster)
     }
 
-    private func without(
-        _ node: NodeID, learners: [NodeID]
-    ) -> Result<Participants, RaftRefusal> {
+    private func without(_ node: NodeID, learners: [NodeID]) -> Result<Participants, RaftRefusal> {
         let rest = voters.filter { $0 != node }
         guard !rest.isEmpty else { return .failure(.lastVoter(node)) }
         return .success(with(voters: rest, learners: learners))

@@ -97,9 +97,7 @@ extension Raft {
     ///
     /// `resumesAlone`: too few voters are intact. The candidate then skips many terms. Unreachable nodes may have
     /// committed entries in the next terms and must not mistake its entries for theirs.
-    private mutating func campaign(
-        isTransfer: Bool, resumesAlone: Bool = false, at now: Instant
-    ) {
+    private mutating func campaign(isTransfer: Bool, resumesAlone: Bool = false, at now: Instant) {
         self.resumesAlone = resumesAlone
         let next = resumesAlone ? Term(term.value + DurableState.skippedTerms) : term.next
         setHardState(HardState(term: next, votedFor: local))
@@ -108,10 +106,7 @@ extension Raft {
         heardLeaderAt = nil
         votes = [:]
         armElection(at: now)
-        ask(
-            .voteRequest(
-                lastIndex: log.lastIndex, lastTerm: log.lastTerm, isTransfer: isTransfer),
-            in: term)
+        ask(.voteRequest(lastIndex: log.lastIndex, lastTerm: log.lastTerm, isTransfer: isTransfer), in: term)
         send(.voteReply(granted: true), to: local)
     }
 
@@ -139,8 +134,7 @@ extension Raft {
     }
 
     mutating func answerPreVote(
-        in newTerm: Term, lastIndex: LogIndex, lastTerm: Term, begins: Bool,
-        from sender: NodeID, at now: Instant
+        in newTerm: Term, lastIndex: LogIndex, lastTerm: Term, begins: Bool, from sender: NodeID, at now: Instant
     ) {
         let grants =
             newTerm > term && !hearsLeader(at: now) && (!begins || mayBegin)
@@ -150,9 +144,7 @@ extension Raft {
         send(.preVoteReply(granted: grants), to: sender, in: grants ? newTerm : term)
     }
 
-    mutating func countPreVote(
-        _ ballot: Ballot, in newTerm: Term, from sender: NodeID, at now: Instant
-    ) {
+    mutating func countPreVote(_ ballot: Ballot, in newTerm: Term, from sender: NodeID, at now: Instant) {
         guard role == .preCandidate, newTerm == (ballot.isGranted ? term.next : term) else {
             return
         }
@@ -164,9 +156,7 @@ extension Raft {
         }
     }
 
-    mutating func answerVote(
-        lastIndex: LogIndex, lastTerm: Term, begins: Bool, from sender: NodeID, at now: Instant
-    ) {
+    mutating func answerVote(lastIndex: LogIndex, lastTerm: Term, begins: Bool, from sender: NodeID, at now: Instant) {
         let isFree = hardState.votedFor == nil && leader == nil
         let grants =
             (isFree || hardState.votedFor == sender)
@@ -188,9 +178,7 @@ extension Raft {
     /// Becomes leader and appends an entry of its own term. Only such an entry can commit the entries of earlier
     /// leaders (§5.4.2, §8).
     private mutating func becomeLeader(at now: Instant) {
-        invariant(
-            hardState.votedFor == local,
-            "elected without its own vote; \(stateForFailure)")
+        invariant(hardState.votedFor == local, "elected without its own vote; \(stateForFailure)")
         role = .leader
         leader = local
         let disks = votes.filter(\.value.isGranted).compactMapValues(\.disk)
@@ -205,10 +193,7 @@ extension Raft {
     /// Clears the leader's state and answers every pending request.
     private mutating func clearLeaderState(isOlder: Bool) {
         if let transfer {
-            notify(
-                isOlder
-                    ? .transferred(transfer.proposal)
-                    : .refused(transfer.proposal, .notLeader(nil)))
+            notify(isOlder ? .transferred(transfer.proposal) : .refused(transfer.proposal, .notLeader(nil)))
         }
         for read in reads.all { notify(.unreadable(read, .notLeader(nil))) }
         if let proposedChange { notify(.refused(proposedChange.proposal, .notLeader(nil))) }

@@ -28,9 +28,7 @@ struct ProposedChange: Sendable {
 extension Raft {
     /// Appends the new participants if this node leads and the change is safe. Returns nil if it must ask the voters
     /// first.
-    mutating func change(
-        _ change: ParticipantsChange, _ proposal: ProposalID, at now: Instant
-    ) -> RaftAction? {
+    mutating func change(_ change: ParticipantsChange, _ proposal: ProposalID, at now: Instant) -> RaftAction? {
         switch participantsAfter(change, at: now) {
         case .failure(let refusal): return .refused(proposal, refusal)
         case .success(let new) where new.disks == nil || new.countsLike(participants):
@@ -74,9 +72,7 @@ extension Raft {
     }
 
     /// Why the change would be refused now; nil if it would be accepted. The state does not change.
-    public func refusal(
-        of change: ParticipantsChange, at now: Instant
-    ) -> RaftRefusal? {
+    public func refusal(of change: ParticipantsChange, at now: Instant) -> RaftRefusal? {
         if case .failure(let refusal) = participantsAfter(change, at: now) { return refusal }
         return nil
     }
@@ -109,19 +105,16 @@ extension Raft {
     /// A promotion requires one voter more than the minimum, if that many are intact. The new voter's disk counts only
     /// after the commit. If another disk were lost before the commit, the cluster could never commit the change.
     private func countsOn(
-        _ new: Participants, after change: ParticipantsChange, confirmedIn round: ReadRound,
-        at now: Instant
+        _ new: Participants, after change: ParticipantsChange, confirmedIn round: ReadRound, at now: Instant
     ) -> Result<Participants, RaftRefusal> {
         guard let disks = new.disks else { return .success(new) }
         let intact = new.voters.filter { disks[$0] != nil && mayBeIntact($0) }
         let answering = intact.count { node in
-            node == local
-                || isAnswering(node, since: round, at: now) && isIntact(node)
+            node == local || isAnswering(node, since: round, at: now) && isIntact(node)
         }
         var need = new.quorum.intactSize
         if case .promote = change, intact.count > need { need += 1 }
-        return answering >= need
-            ? .success(new) : .failure(.noMajorityAfterwards(answering: answering, need: need))
+        return answering >= need ? .success(new) : .failure(.noMajorityAfterwards(answering: answering, need: need))
     }
 
     /// Why no change is possible now. Only one change may be uncommitted. A new leader must first commit an entry of
@@ -141,8 +134,7 @@ extension Raft {
     /// Whether the node was heard from within the shortest election timeout and has answered that round.
     func isAnswering(_ node: NodeID, since round: ReadRound = .zero, at now: Instant) -> Bool {
         guard let known = progress[node] else { return false }
-        return now - known.heardAt < configuration.electionTimeout.lowerBound
-            && known.round >= round
+        return now - known.heardAt < configuration.electionTimeout.lowerBound && known.round >= round
     }
 
     /// How many entries a node lacks if it is too far behind to vote; nil if it is close enough.

@@ -51,9 +51,7 @@ extension Raft {
     var hasMajority: Bool { quorum.voters.count { votes[$0]?.isGranted == true } >= quorum.size }
 
     /// The largest value that a majority has reached. Enough of these voters must be intact.
-    func reached<Value: Comparable>(
-        otherwise nothing: Value, _ value: (NodeID) -> Value
-    ) -> Value {
+    func reached<Value: Comparable>(otherwise nothing: Value, _ value: (NodeID) -> Value) -> Value {
         quorum.reached(value, intact: { isIntact($0) }, otherwise: nothing)
     }
 
@@ -89,8 +87,7 @@ extension Raft {
     /// Notes the disk and the run that a reply names. If the disk is new, the acknowledgements of the old one are void.
     /// If the node has restarted, it must show again that it has what it acknowledged.
     mutating func recognise(_ message: RaftMessage, from sender: NodeID, at now: Instant) {
-        guard role == .leader, sender != local, let known = progress[sender],
-            known.stamp != message.stamp
+        guard role == .leader, sender != local, let known = progress[sender], known.stamp != message.stamp
         else { return }
         if let before = known.stamp, before.disk != message.stamp?.disk {
             rolledBack.remove(sender)

@@ -62,9 +62,7 @@ extension Raft {
 
     /// Gives up the reads if no majority answers in time. Until then every heartbeat repeats the round.
     mutating func giveUpReads(at now: Instant) {
-        guard !reads.asked.isEmpty,
-            now - reads.askedAt >= configuration.electionTimeout.upperBound
-        else { return }
+        guard !reads.asked.isEmpty, now - reads.askedAt >= configuration.electionTimeout.upperBound else { return }
         for read in reads.all { notify(.unreadable(read, .unconfirmed)) }
         reads.asked = []
         reads.waiting = []

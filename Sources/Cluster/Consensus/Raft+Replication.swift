@@ -42,9 +42,7 @@ extension Raft {
         }
     }
 
-    mutating func propose(
-        _ command: [UInt8], _ proposal: ProposalID, at now: Instant
-    ) -> RaftAction {
+    mutating func propose(_ command: [UInt8], _ proposal: ProposalID, at now: Instant) -> RaftAction {
         let limit = configuration.commandBytesLimit
         if let refusal = reasonNotToAppend { return .refused(proposal, refusal) }
         guard command.count <= limit else {
@@ -61,9 +59,7 @@ extension Raft {
         return uncommitted < configuration.uncommittedEntriesLimit ? nil : .tooMuchUncommitted
     }
 
-    mutating func append(
-        _ payload: LogEntry.Payload, _ proposal: ProposalID, at now: Instant
-    ) -> RaftAction {
+    mutating func append(_ payload: LogEntry.Payload, _ proposal: ProposalID, at now: Instant) -> RaftAction {
         appendAsLeader(payload, at: now)
         for peer in peers { sendEntries(to: peer, at: now) }
         return .proposed(proposal, log.lastIndex, term)
@@ -113,9 +109,7 @@ extension Raft {
         for peer in peers {
             if case .replicate = progress[peer]?.mode { sendHeartbeat(to: peer, at: now) }
         }
-        if let newest = log.participants, newest.index <= commitIndex,
-            !newest.participants.quorum.contains(local)
-        {
+        if let newest = log.participants, newest.index <= commitIndex, !newest.participants.quorum.contains(local) {
             transferAndStepDown(at: now)
         }
     }
@@ -126,9 +120,7 @@ extension Raft {
             node.next <= log.lastIndex,
             node.mayAppend(inFlightLimit: configuration.appendsInFlightLimit)
         {
-            sendAppend(
-                to: peer, after: node.next.previous, bytesLimit: configuration.appendBytesLimit,
-                at: now)
+            sendAppend(to: peer, after: node.next.previous, bytesLimit: configuration.appendBytesLimit, at: now)
         }
     }
 
@@ -151,15 +143,12 @@ extension Raft {
 
     /// Sends the entries after `previous`, up to the byte limit. Without a limit it sends no entries. If the log no
     /// longer has the entry at `previous`, it sends a snapshot.
-    private mutating func sendAppend(
-        to peer: NodeID, after previous: LogIndex, bytesLimit: Int?, at now: Instant
-    ) {
+    private mutating func sendAppend(to peer: NodeID, after previous: LogIndex, bytesLimit: Int?, at now: Instant) {
         guard let previousTerm = log.term(at: previous) else {
             sendSnapshot(to: peer, at: now)
             return
         }
-        let entries =
-            bytesLimit.map { log.entries(from: previous.next, bytesLimit: $0) } ?? []
+        let entries = bytesLimit.map { log.entries(from: previous.next, bytesLimit: $0) } ?? []
         send(
             .append(
                 previousIndex: previous, previousTerm: previousTerm, entries: entries,
@@ -202,9 +191,7 @@ extension Raft {
         answer(true, matched, round, leader)
     }
 
-    private mutating func answer(
-        _ accepted: Bool, _ matched: LogIndex, _ round: ReadRound, _ leader: NodeID
-    ) {
+    private mutating func answer(_ accepted: Bool, _ matched: LogIndex, _ round: ReadRound, _ leader: NodeID) {
         send(.appendReply(accepted: accepted, matched: matched, round: round), to: leader)
     }
 
@@ -212,9 +199,7 @@ extension Raft {
     private mutating func store(_ entries: ArraySlice<LogEntry>) {
         guard let first = entries.first else { return }
         if first.index <= log.lastIndex {
-            invariant(
-                first.index > commitIndex,
-                "committed entry \(first.index) is overwritten; \(stateForFailure)")
+            invariant(first.index > commitIndex, "committed entry \(first.index) is overwritten; \(stateForFailure)")
             log.truncate(from: first.index)
             unwritten.truncateFrom = first.index
         }

@@ -20,8 +20,7 @@ struct IncomingSnapshot: Sendable {
     /// state differently.
     func isContinued(by piece: SnapshotPiece, from sender: NodeID) -> Bool {
         (sender, piece.index, piece.term) == (self.sender, first.index, first.term)
-            && (piece.stateByteCount, piece.participants)
-                == (first.stateByteCount, first.participants)
+            && (piece.stateByteCount, piece.participants) == (first.stateByteCount, first.participants)
     }
 
     mutating func append(_ piece: SnapshotPiece) {
@@ -31,8 +30,7 @@ struct IncomingSnapshot: Sendable {
     /// The snapshot, once all pieces have arrived.
     var whole: Snapshot? {
         guard UInt64(state.count) == first.stateByteCount else { return nil }
-        return Snapshot(
-            index: first.index, term: first.term, state: state, participants: first.participants)
+        return Snapshot(index: first.index, term: first.term, state: state, participants: first.participants)
     }
 }
 
@@ -44,19 +42,16 @@ extension Raft {
     mutating func compact(upTo index: LogIndex, state: [UInt8]) {
         invariant(
             index <= commitIndex,
-            "the application compacts up to \(index), which it cannot have applied; "
-                + stateForFailure)
+            "the application compacts up to \(index), which it cannot have applied; " + stateForFailure)
         guard index > log.snapshotIndex else { return }
-        let snapshot = log.compact(
-            upTo: index, state: state, keeping: configuration.tailEntriesLimit)
+        let snapshot = log.compact(upTo: index, state: state, keeping: configuration.tailEntriesLimit)
         unwritten.snapshot = snapshot
     }
 
     /// Sends the snapshot, or the piece of it that begins at `offset`.
     mutating func sendSnapshot(to peer: NodeID, from offset: UInt64 = 0, at now: Instant) {
         guard let snapshot = log.snapshot else {
-            fatalError(
-                "\(peer) needs entries that neither log nor snapshot has; \(stateForFailure)")
+            fatalError("\(peer) needs entries that neither log nor snapshot has; \(stateForFailure)")
         }
         let limit = configuration.snapshotPieceBytesLimit
         guard snapshot.state.count > limit else {
@@ -78,9 +73,7 @@ extension Raft {
         sendSnapshot(to: peer, from: index == log.snapshotIndex ? offset : 0, at: now)
     }
 
-    mutating func snapshotPieceAnswered(
-        _ index: LogIndex, _ received: UInt64, by peer: NodeID, at now: Instant
-    ) {
+    mutating func snapshotPieceAnswered(_ index: LogIndex, _ received: UInt64, by peer: NodeID, at now: Instant) {
         guard role == .leader else { return }
         guard index <= log.snapshotIndex else {
             reject(.answersNothing, from: peer)
@@ -128,8 +121,7 @@ extension Raft {
         } else {
             self.incoming = incoming
             let received = UInt64(incoming.state.count)
-            send(
-                .snapshotPieceReply(index: piece.index, receivedByteCount: received), to: leader)
+            send(.snapshotPieceReply(index: piece.index, receivedByteCount: received), to: leader)
         }
     }
 

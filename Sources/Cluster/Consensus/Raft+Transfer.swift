@@ -31,8 +31,7 @@ extension Raft {
             return
         }
         transfer = Transfer(
-            target: target, proposal: proposal,
-            deadline: now + configuration.electionTimeout.lowerBound)
+            target: target, proposal: proposal, deadline: now + configuration.electionTimeout.lowerBound)
         sendEntries(to: target, at: now)
         sendTimeoutNow()
     }
@@ -40,8 +39,7 @@ extension Raft {
     /// The voter with the longest log, other than this node. Voters that may be on probation come last. Ties go by
     /// name.
     var furthestVoter: NodeID? {
-        quorum.voters.filter { $0 != local }
-            .max { worth($0) < worth($1) }
+        quorum.voters.filter { $0 != local }.max { worth($0) < worth($1) }
     }
 
     /// A voter on probation can hardly win, so it ranks lower.
@@ -51,8 +49,7 @@ extension Raft {
 
     /// Tells the successor to campaign once it has the whole log.
     mutating func sendTimeoutNow() {
-        guard let transfer, !transfer.isCampaignRequested,
-            progress[transfer.target]?.match == log.lastIndex
+        guard let transfer, !transfer.isCampaignRequested, progress[transfer.target]?.match == log.lastIndex
         else { return }
         self.transfer?.isCampaignRequested = true
         send(.timeoutNow, to: transfer.target)

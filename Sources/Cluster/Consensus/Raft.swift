@@ -115,9 +115,7 @@ public struct Raft: Sendable {
     }
 
     /// Handles one input and appends the resulting actions in the order in which they must be carried out.
-    public mutating func step(
-        _ input: RaftInput, at now: Instant, into actions: inout [RaftAction]
-    ) {
+    public mutating func step(_ input: RaftInput, at now: Instant, into actions: inout [RaftAction]) {
         start(into: &actions)
         switch input {
         case .tick: tick(at: now)
@@ -267,25 +265,18 @@ extension Raft {
                 in: message.term, lastIndex: lastIndex, lastTerm: lastTerm,
                 begins: message.cluster == nil, from: sender, at: now)
         case .preVoteReply(let granted):
-            countPreVote(
-                Ballot(isGranted: granted, disk: message.stamp?.disk), in: message.term,
-                from: sender, at: now)
+            countPreVote(Ballot(isGranted: granted, disk: message.stamp?.disk), in: message.term, from: sender, at: now)
         case .voteRequest(let lastIndex, let lastTerm, _):
-            answerVote(
-                lastIndex: lastIndex, lastTerm: lastTerm, begins: message.cluster == nil,
-                from: sender, at: now)
+            answerVote(lastIndex: lastIndex, lastTerm: lastTerm, begins: message.cluster == nil, from: sender, at: now)
         case .voteReply(let granted):
-            countVote(
-                Ballot(isGranted: granted, disk: message.stamp?.disk), from: sender, at: now)
+            countVote(Ballot(isGranted: granted, disk: message.stamp?.disk), from: sender, at: now)
         case .append(let index, let term, let entries, let commit, let round):
             guard follow(sender, at: now) else { return }
             if firstAppend?.term != self.term { firstAppend = (self.term, commit) }
-            appendFromLeader(
-                after: index, of: term, entries, commit: commit, round: round, from: sender)
+            appendFromLeader(after: index, of: term, entries, commit: commit, round: round, from: sender)
         case .appendReply(let accepted, let matched, let round):
             recognise(message, from: sender, at: now)
-            appendAnswered(
-                accepted: accepted, matched: matched, round: round, by: sender, at: now)
+            appendAnswered(accepted: accepted, matched: matched, round: round, by: sender, at: now)
         case .installSnapshot(let snapshot):
             guard follow(sender, at: now) else { return }
             installFromLeader(snapshot, from: sender)
@@ -308,8 +299,7 @@ extension Raft {
         case .voteRequest: send(.voteReply(granted: false), to: sender)
         case .append, .installSnapshot, .snapshotPiece:
             send(.appendReply(accepted: false, matched: .zero), to: sender)
-        case .preVoteReply, .voteReply, .appendReply, .snapshotReply, .snapshotPieceReply,
-            .timeoutNow:
+        case .preVoteReply, .voteReply, .appendReply, .snapshotReply, .snapshotPieceReply, .timeoutNow:
             break
         }
     }
@@ -360,8 +350,7 @@ extension Raft {
             default: true
             }
         let message = RaftMessage(
-            term: term ?? self.term, kind, stamp: kind.isPromise ? stamp : nil,
-            cluster: participants.cluster)
+            term: term ?? self.term, kind, stamp: kind.isPromise ? stamp : nil, cluster: participants.cluster)
         outbox.append(Envelope(message: message, receiver: receiver, waitsForDisk: waits))
     }
 
@@ -375,8 +364,7 @@ extension Raft {
     private mutating func persisted(_ token: PersistToken) {
         invariant(
             token <= lastToken,
-            "write \(token.value) is done, but only \(lastToken.value) were asked for; "
-                + stateForFailure)
+            "write \(token.value) is done, but only \(lastToken.value) were asked for; " + stateForFailure)
         persistedToken = max(persistedToken, token)
         outbox += held.prefix { $0.token <= persistedToken }.map(\.envelope.released)
         held.removeFirst(held.count(where: { $0.token <= persistedToken }))

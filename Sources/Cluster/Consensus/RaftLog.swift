@@ -32,10 +32,8 @@ struct RaftLog: Sendable {
 
     /// The entries of a range. All of them must be in memory.
     func entries(in range: ClosedRange<LogIndex>) -> ArraySlice<LogEntry> {
-        guard let first = offset(of: range.lowerBound), let last = offset(of: range.upperBound)
-        else {
-            fatalError(
-                "log entries \(range) wanted, \(base.index.next)...\(lastIndex) are there")
+        guard let first = offset(of: range.lowerBound), let last = offset(of: range.upperBound) else {
+            fatalError("log entries \(range) wanted, \(base.index.next)...\(lastIndex) are there")
         }
         return entries[first...last]
     }
@@ -61,9 +59,7 @@ struct RaftLog: Sendable {
     }
 
     /// The newest participants up to an index.
-    func participants(
-        upTo index: LogIndex
-    ) -> (index: LogIndex, participants: Participants)? {
+    func participants(upTo index: LogIndex) -> (index: LogIndex, participants: Participants)? {
         if let place = participantsIndexes.last(where: { $0 <= index }),
             let offset = offset(of: place),
             case .participants(let participants) = entries[offset].payload
@@ -80,8 +76,7 @@ struct RaftLog: Sendable {
         for entry in new {
             invariant(
                 entry.index == lastIndex.next && entry.term >= lastTerm,
-                "entry \(entry.index) of term \(entry.term) cannot follow entry \(lastIndex) of "
-                    + "term \(lastTerm)")
+                "entry \(entry.index) of term \(entry.term) cannot follow entry \(lastIndex) of " + "term \(lastTerm)")
             entries.append(entry)
             if case .participants = entry.payload { participantsIndexes.append(entry.index) }
         }
@@ -95,16 +90,13 @@ struct RaftLog: Sendable {
     }
 
     /// Replaces the entries up to an index by the application's state. The last `tailLimit` of them stay in memory.
-    mutating func compact(upTo index: LogIndex, state: [UInt8], keeping tailLimit: Int) -> Snapshot
-    {
+    mutating func compact(upTo index: LogIndex, state: [UInt8], keeping tailLimit: Int) -> Snapshot {
         guard let last = offset(of: index) else {
             fatalError(
-                "a snapshot of \(index) lies outside of the log's entries "
-                    + "\(base.index.next)...\(lastIndex)")
+                "a snapshot of \(index) lies outside of the log's entries " + "\(base.index.next)...\(lastIndex)")
         }
         let snapshot = Snapshot(
-            index: index, term: entries[last].term, state: state,
-            participants: participants(upTo: index)?.participants)
+            index: index, term: entries[last].term, state: state, participants: participants(upTo: index)?.participants)
         let dropped = max(0, last + 1 - tailLimit)
         if dropped > 0 {
             base = (entries[dropped - 1].index, entries[dropped - 1].term)

@@ -77,9 +77,7 @@ public struct Snapshot: Hashable, Sendable {
     /// with are in force.
     public let participants: Participants?
 
-    public init(
-        index: LogIndex, term: Term, state: [UInt8], participants: Participants? = nil
-    ) {
+    public init(index: LogIndex, term: Term, state: [UInt8], participants: Participants? = nil) {
         self.index = index
         self.term = term
         self.state = state
@@ -99,8 +97,7 @@ public struct SnapshotPiece: Hashable, Sendable {
     public let bytes: [UInt8]
 
     public init(
-        index: LogIndex, term: Term, participants: Participants?, stateByteCount: UInt64,
-        offset: UInt64, bytes: [UInt8]
+        index: LogIndex, term: Term, participants: Participants?, stateByteCount: UInt64, offset: UInt64, bytes: [UInt8]
     ) {
         self.index = index
         self.term = term
@@ -158,9 +155,7 @@ public struct RaftMessage: Hashable, Sendable {
     /// The cluster that the sender's log belongs to; nil if none.
     public let cluster: ClusterNumber?
 
-    public init(
-        term: Term, _ kind: Kind, stamp: DiskStamp? = nil, cluster: ClusterNumber? = nil
-    ) {
+    public init(term: Term, _ kind: Kind, stamp: DiskStamp? = nil, cluster: ClusterNumber? = nil) {
         self.term = term
         self.kind = kind
         self.stamp = stamp

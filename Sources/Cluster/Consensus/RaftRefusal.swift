@@ -66,8 +66,7 @@ extension RaftRefusal: CustomStringConvertible {
         case .lastVoter(let node):
             "\(node) is the last voter; promote another node first"
         case .lagging(let node, let entries):
-            "\(node) lacks \(entries) log entries or does not answer; promote it once it has "
-                + "caught up"
+            "\(node) lacks \(entries) log entries or does not answer; promote it once it has " + "caught up"
         case .noMajorityAfterwards(let answering, let need):
             "only \(answering) of the new voters answer, and \(need) are needed: "
                 + "bring nodes back first, or promote learners that answer"

@@ -34,8 +34,7 @@ extension RaftRejection: CustomStringConvertible {
         case .implausibleNumber: "its term or index is implausibly high"
         case .inconsistent: "it contradicts itself"
         case .contradictsCommitted(let index):
-            "it contradicts the committed entry \(index): a state directory was copied or "
-                + "rolled back"
+            "it contradicts the committed entry \(index): a state directory was copied or " + "rolled back"
         case .secondLeader(let term, let first):
             "\(first) leads term \(term) already: a state directory was copied or rolled back"
         case .answersNothing: "it answers a message that was never sent"
@@ -88,17 +87,14 @@ extension RaftMessage {
         case .snapshotPiece(let piece):
             piece.index > .zero && piece.term <= term
                 && piece.offset + UInt64(piece.bytes.count) <= piece.stateByteCount
-        case .preVoteReply, .voteReply, .appendReply, .snapshotReply, .snapshotPieceReply,
-            .timeoutNow:
+        case .preVoteReply, .voteReply, .appendReply, .snapshotReply, .snapshotPieceReply, .timeoutNow:
             true
         }
     }
 
     /// Whether the entries follow `previous` without gaps, with terms that never decrease and are not beyond the
     /// message's.
-    private func isRun(
-        _ entries: [LogEntry], after previous: LogIndex, of previousTerm: Term
-    ) -> Bool {
+    private func isRun(_ entries: [LogEntry], after previous: LogIndex, of previousTerm: Term) -> Bool {
         var last = (index: previous, term: previousTerm)
         for entry in entries {
             guard entry.index == last.index.next, entry.term >= last.term else { return false }

@@ -32,14 +32,11 @@ public struct VoterPolicy: Hashable, Sendable {
         if let newcomer = (configured + learning).first(where: { !known.contains($0) }) {
             return .addLearner(newcomer)
         }
-        let wanted = wantedVoters(
-            among: configured, healthy: healthy, voting: participants.quorum)
+        let wanted = wantedVoters(among: configured, healthy: healthy, voting: participants.quorum)
         let promoted = wanted.first { participants.learners.contains($0) }
         let dropped = participants.voters.filter { !wanted.contains($0) }
             .min { dropOrder($0, healthy, leader) < dropOrder($1, healthy, leader) }
-        if let dropped, participants.voters.count > 1,
-            promoted == nil || participants.voters.count >= voterLimit
-        {
+        if let dropped, participants.voters.count > 1, promoted == nil || participants.voters.count >= voterLimit {
             return kept.contains(dropped) ? .demote(dropped) : .remove(dropped)
         }
         if let promoted { return .promote(promoted) }
@@ -48,23 +45,16 @@ public struct VoterPolicy: Hashable, Sendable {
 
     /// The voters to have, in this order: present voters, present learners, absent voters. Within each group, the
     /// operator's order holds.
-    private func wantedVoters(
-        among configured: [NodeID], healthy: Set<NodeID>, voting quorum: Quorum
-    ) -> [NodeID] {
+    private func wantedVoters(among configured: [NodeID], healthy: Set<NodeID>, voting quorum: Quorum) -> [NodeID] {
         let present = configured.filter(healthy.contains)
         let absent = configured.filter { !healthy.contains($0) && quorum.contains($0) }
-        let ranked =
-            present.filter(quorum.contains) + present.filter { !quorum.contains($0) } + absent
+        let ranked = present.filter(quorum.contains) + present.filter { !quorum.contains($0) } + absent
         // Four voters with an absent one survive no further loss. The other three survive one.
-        return Array(
-            ranked.prefix(ranked.count == 4 && present.count == 3 ? min(3, voterLimit) : voterLimit)
-        )
+        return Array(ranked.prefix(ranked.count == 4 && present.count == 3 ? min(3, voterLimit) : voterLimit))
     }
 
     /// Absent voters go first and the leader goes last. Others go by name.
-    private func dropOrder(
-        _ node: NodeID, _ healthy: Set<NodeID>, _ leader: NodeID
-    ) -> (Int, NodeID) {
+    private func dropOrder(_ node: NodeID, _ healthy: Set<NodeID>, _ leader: NodeID) -> (Int, NodeID) {
         if node == leader { return (2, node) }
         return (healthy.contains(node) ? 1 : 0, node)
     }

@@ -33,9 +33,7 @@ struct Suspicion: Hashable, Sendable {
 
     /// When the suspect is declared dead unless it refutes. `witnesses` is the number of live members other than this
     /// node and the suspect.
-    func deadline(
-        witnesses: Int, memberCount: Int, configuration: SwimConfiguration
-    ) -> Instant {
+    func deadline(witnesses: Int, memberCount: Int, configuration: SwimConfiguration) -> Instant {
         let expected = min(configuration.confirmationCount, witnesses)
         let share = Self.share(confirmations: accusers.count - 1, expected: expected)
         let longest = configuration.suspicionMaximum

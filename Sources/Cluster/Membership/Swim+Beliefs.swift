@@ -37,8 +37,7 @@ extension Swim {
 
     /// A lost stream is only a hint. It starts a probe.
     mutating func streamLost(_ node: NodeID) {
-        guard !hasLeft, let position = positions[node], !peers[position].isGone,
-            peers[position].probe == nil
+        guard !hasLeft, let position = positions[node], !peers[position].isGone, peers[position].probe == nil
         else { return }
         startProbe(position, isUrgent: true)
     }
@@ -86,9 +85,7 @@ extension Swim {
 
     /// Another node reports that a member is dead. This node believes it if its own observations agree. Otherwise it
     /// probes the member first, as the reporter may be the isolated one.
-    private mutating func handleReportedDeath(
-        _ update: MemberUpdate, of position: Int, by channel: UpdateChannel
-    ) {
+    private mutating func handleReportedDeath(_ update: MemberUpdate, of position: Int, by channel: UpdateChannel) {
         let peer = peers[position]
         if peer.isGone {
             peers[position].member.incarnation = update.incarnation
@@ -154,9 +151,7 @@ extension Swim {
     /// The member is alive at this incarnation. This is gossiped only if the incarnation is higher than before.
     mutating func revive(_ position: Int, incarnation: Incarnation) {
         // In a large cluster nobody gossips about a member that starts, because it contacts every node itself.
-        let isNew =
-            incarnation > peers[position].member.incarnation
-            && (peers[position].isKnown || !isLarge)
+        let isNew = incarnation > peers[position].member.incarnation && (peers[position].isKnown || !isLarge)
         let node = peers[position].node
         settle(position)
         change(position, to: .alive, incarnation, by: node)
@@ -165,9 +160,7 @@ extension Swim {
 
     /// Declares the member dead. `isSeen`: a stream showed the death. Otherwise the death is inferred from silence,
     /// which proves nothing on an isolated node.
-    mutating func die(
-        _ position: Int, by source: NodeID, incarnation: Incarnation? = nil, isSeen: Bool = false
-    ) {
+    mutating func die(_ position: Int, by source: NodeID, incarnation: Incarnation? = nil, isSeen: Bool = false) {
         peers[position].isDeathSeen = isSeen
         let incarnation = incarnation ?? peers[position].member.incarnation
         settle(position)

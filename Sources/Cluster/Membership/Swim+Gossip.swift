@@ -94,8 +94,7 @@ extension Swim {
                 configuration.updatesPerMessage - updates.count,
                 retransmitLimit: configuration.retransmitLimit(memberCount: memberCount))
         }
-        actions.append(
-            .send(SwimMessage(kind, updates: updates), to: peers[recipient].node))
+        actions.append(.send(SwimMessage(kind, updates: updates), to: peers[recipient].node))
     }
 
     private func everything(exceptAbout excluded: Int?) -> [MemberUpdate] {

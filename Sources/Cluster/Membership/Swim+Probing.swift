@@ -32,16 +32,14 @@ extension Swim {
         where !peers[position].isGone && !peers[position].needsAttention {
             startProbe(position, isUrgent: false)
         }
-        guard now >= alertUntil, now < lastProbeRound + configuration.quietProbeInterval
-        else { return }
+        guard now >= alertUntil, now < lastProbeRound + configuration.quietProbeInterval else { return }
         nextProbe = now + configuration.probeInterval
     }
 
     /// Another node suspects this one. If only its outgoing messages are lost, this node still receives heartbeats and
     /// has not noticed anything. So it sends the probes now that it has postponed.
     mutating func probeAfterAccusation() {
-        let wasQuiet =
-            now >= alertUntil && nextProbe > lastProbeRound + configuration.probeInterval
+        let wasQuiet = now >= alertUntil && nextProbe > lastProbeRound + configuration.probeInterval
         alertUntil = now + configuration.alertPeriod
         guard wasQuiet else { return }
         let members = sample(configuration.alarmFanOut) { !$0.isGone && !$0.needsAttention }
@@ -100,8 +98,7 @@ extension Swim {
         peers[position].probe?.relaysAt = nil
         peers[position].probe?.relaysAsked = helpers.count
         for helper in helpers {
-            send(
-                .pingRequest(sequence, target: target), to: helper, about: position)
+            send(.pingRequest(sequence, target: target), to: helper, about: position)
         }
     }
 
@@ -150,8 +147,7 @@ extension Swim {
             return send(answer, to: relay.requester, about: relay.target)
         }
         answeredAt = now
-        guard let position = positions[subject], peers[position].probe?.sequence == sequence
-        else { return }
+        guard let position = positions[subject], peers[position].probe?.sequence == sequence else { return }
         probeAnswered(position)
     }
 

@@ -63,9 +63,7 @@ public struct Swim: Sendable {
     ///
     /// `incarnation` must be above 0 and above those of all earlier runs of this node; the wall clock in milliseconds
     /// is suitable. `peers` are all configured members; this node may be among them.
-    public init(
-        local: NodeID, incarnation: Incarnation, peers: [NodeID], seed: UInt64, at now: Instant
-    ) {
+    public init(local: NodeID, incarnation: Incarnation, peers: [NodeID], seed: UInt64, at now: Instant) {
         invariant(incarnation > Incarnation(0), "\(local): the incarnation must be above 0")
         let configuration = SwimConfiguration.standard
         self.now = now
@@ -74,8 +72,7 @@ public struct Swim: Sendable {
         self.peers = others.map { Peer(unmet: $0, by: local, at: now) }
         positions = Dictionary(uniqueKeysWithValues: others.enumerated().map { ($1, $0) })
         isIsolated = !others.isEmpty
-        health = LocalHealth(
-            limit: configuration.healthLimit, spacing: configuration.probeInterval)
+        health = LocalHealth(limit: configuration.healthLimit, spacing: configuration.probeInterval)
         random = SeededGenerator(seed: seed)
         probeOrder = self.peers.indices.shuffled(using: &random)
         // Random offsets keep nodes that start together from probing at the same moments.
@@ -109,9 +106,7 @@ public struct Swim: Sendable {
     // MARK: The step
 
     /// Handles one input and appends the resulting actions.
-    public mutating func step(
-        _ input: SwimInput, at now: Instant, into actions: inout [SwimAction]
-    ) {
+    public mutating func step(_ input: SwimInput, at now: Instant, into actions: inout [SwimAction]) {
         self.now = now
         swap(&self.actions, &actions)
         if let nextDeadline, now - nextDeadline > configuration.lateTolerance {
@@ -213,8 +208,7 @@ public struct Swim: Sendable {
 
     /// The deadline of a suspicion. It depends on the current number of live members.
     private func deadline(of suspicion: Suspicion) -> Instant {
-        suspicion.deadline(
-            witnesses: liveCount - 1, memberCount: memberCount, configuration: configuration)
+        suspicion.deadline(witnesses: liveCount - 1, memberCount: memberCount, configuration: configuration)
     }
 
     /// Replaces the list of members. Positions change, so everything that refers to positions starts anew.

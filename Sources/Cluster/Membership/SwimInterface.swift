@@ -15,8 +15,8 @@ public enum SwimInput: Hashable, Sendable {
     case agentGone(NodeID)
     /// A stream ended or a connection attempt failed without such evidence, for example by a timeout.
     case streamLost(NodeID)
-    /// A leader checks all members by heartbeats, so this node needs fewer probes. A follower gives this input for
-    /// each heartbeat that it receives. The leader gives it for each one that it sends, with the members that have not
+    /// A leader checks all members by heartbeats, so this node needs fewer probes. A follower gives this input for each
+    /// heartbeat that it receives. The leader gives it for each one that it sends, with the members that have not
     /// answered the last one.
     case heartbeat(unanswered: [NodeID])
     /// This node's metadata changed.
@@ -52,8 +52,7 @@ public struct Member: Hashable, Sendable {
     public var metadata: MemberMetadata
 
     public init(
-        node: NodeID, state: MemberState, incarnation: Incarnation, since: Instant,
-        metadata: MemberMetadata = .none
+        node: NodeID, state: MemberState, incarnation: Incarnation, since: Instant, metadata: MemberMetadata = .none
     ) {
         self.node = node
         self.state = state

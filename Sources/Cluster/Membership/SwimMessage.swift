@@ -56,8 +56,7 @@ public struct MemberUpdate: Hashable, Sendable {
     public let metadata: MemberMetadata
 
     public init(
-        node: NodeID, state: MemberState, incarnation: Incarnation, source: NodeID,
-        metadata: MemberMetadata = .none
+        node: NodeID, state: MemberState, incarnation: Incarnation, source: NodeID, metadata: MemberMetadata = .none
     ) {
         self.node = node
         self.state = state

@@ -20,9 +20,7 @@ extension StartRecord: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(shard, launchedAt, phases, end) }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(
-            fields.next(), launchedAt: fields.next(), phases: fields.nextShortened(),
-            end: fields.next())
+        try self.init(fields.next(), launchedAt: fields.next(), phases: fields.nextShortened(), end: fields.next())
     }
 }
 

@@ -8,8 +8,7 @@ public import Profiles
 extension ShardMetrics: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
-            shard, reading, failures.errors, failures.aborted, failures.transfers, failures.ranks,
-            hasNewOutput)
+            shard, reading, failures.errors, failures.aborted, failures.transfers, failures.ranks, hasNewOutput)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {

@@ -104,9 +104,7 @@ extension LeaderView: CBORRecord {
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(
-            groups: fields.next(), reports: fields.next(), voters: fields.next(),
-            settings: fields.next())
+        try self.init(groups: fields.next(), reports: fields.next(), voters: fields.next(), settings: fields.next())
         digest = try fields.next()
         lossCosts = try fields.next()
         if !fields.isAtEnd { withheld = try fields.nextShortened() }
@@ -127,8 +125,7 @@ extension StatePiece: CBORRecord {
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(
-            of: fields.next(), offset: fields.next(), bytes: fields.bytes(), isLast: fields.next())
+        try self.init(of: fields.next(), offset: fields.next(), bytes: fields.bytes(), isLast: fields.next())
     }
 }
 
@@ -142,10 +139,7 @@ extension FileSetting: CBORRecord {
 
 extension GroupSummary: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(
-            group, condition, reason, gate, answers, launchAt, needsOperator, until, then,
-            generation, tests
-        )
+        output.record(group, condition, reason, gate, answers, launchAt, needsOperator, until, then, generation, tests)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -201,9 +195,7 @@ extension PeerRequest: CBORRecord {
         switch try fields.choice() {
         case 1: self = try .propose(fields.next())
         case 2:
-            self = try .log(
-                shard: fields.next(), lastLines: fields.next(),
-                from: (fields.next() as Bits?)?.value)
+            self = try .log(shard: fields.next(), lastLines: fields.next(), from: (fields.next() as Bits?)?.value)
         case 3: self = try .examine(fields.next(), after: fields.next())
         case 4: self = try .inventory(fields.next())
 

@@ -18,8 +18,7 @@ extension RaftMessage: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(term, kind, stamp, cluster) }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(
-            term: fields.next(), fields.next(), stamp: fields.next(), cluster: fields.next())
+        try self.init(term: fields.next(), fields.next(), stamp: fields.next(), cluster: fields.next())
     }
 }
 
@@ -68,16 +67,14 @@ extension RaftMessage.Kind: CBORRecord {
         case 1: self = try .preVoteRequest(lastIndex: fields.next(), lastTerm: fields.next())
         case 2: self = try .preVoteReply(granted: fields.next())
         case 3:
-            self = try .voteRequest(
-                lastIndex: fields.next(), lastTerm: fields.next(), isTransfer: fields.next())
+            self = try .voteRequest(lastIndex: fields.next(), lastTerm: fields.next(), isTransfer: fields.next())
         case 4: self = try .voteReply(granted: fields.next())
         case 5:
             self = try .append(
                 previousIndex: fields.next(), previousTerm: fields.next(), entries: fields.next(),
                 commit: fields.next(), round: fields.next())
         case 6:
-            self = try .appendReply(
-                accepted: fields.next(), matched: fields.next(), round: fields.next())
+            self = try .appendReply(accepted: fields.next(), matched: fields.next(), round: fields.next())
         case 7: self = try .installSnapshot(fields.next())
         case 8: self = try .snapshotReply(matched: fields.next())
         case 9: self = .timeoutNow
@@ -146,9 +143,7 @@ extension Snapshot: CBORRecord {
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(
-            index: fields.next(), term: fields.next(), state: fields.bytes(),
-            participants: fields.next())
+        try self.init(index: fields.next(), term: fields.next(), state: fields.bytes(), participants: fields.next())
     }
 }
 

@@ -19,8 +19,8 @@ public enum WireMessage: Hashable, Sendable {
     case report(NodeReport)
     /// From the leader to every node, after changes and from time to time.
     case view(LeaderView)
-    /// A request to the other node. The reply is an `answer` with the same id. `by` is the user or token that gave
-    /// an order.
+    /// A request to the other node. The reply is an `answer` with the same id. `by` is the user or token that gave an
+    /// order.
     case request(RequestID, PeerRequest, by: String? = nil)
     case answer(RequestID, PeerAnswer)
     /// Sent by every node to the leader when a shard's log has new findings.
@@ -93,8 +93,7 @@ public struct NodeReport: Hashable, Sendable {
     public var loads = LoadReport()
 
     public init(
-        node: NodeID, applied: LogIndex, shards: [ShardReport],
-        notes: [NodeNote] = [], metrics: [ShardMetrics] = []
+        node: NodeID, applied: LogIndex, shards: [ShardReport], notes: [NodeNote] = [], metrics: [ShardMetrics] = []
     ) {
         self.node = node
         self.applied = applied
@@ -169,9 +168,7 @@ public struct LeaderView: Hashable, Sendable {
     /// During a pause: the next step that the leader would take without it.
     public var withheld: [ClusterEvent] = []
 
-    public init(
-        groups: [GroupSummary], reports: [NodeReport], voters: Int, settings: [FileSetting] = []
-    ) {
+    public init(groups: [GroupSummary], reports: [NodeReport], voters: Int, settings: [FileSetting] = []) {
         self.groups = groups
         self.reports = reports
         self.voters = voters

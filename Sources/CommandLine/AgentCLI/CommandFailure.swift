@@ -20,10 +20,7 @@ struct CommandFailure: Error, Codable, Hashable, CustomStringConvertible {
         case unusable
     }
 
-    init(
-        _ reason: String, whatToDo: String? = nil, exitCode: ExitCode = .failure,
-        request: RequestOutcome? = nil
-    ) {
+    init(_ reason: String, whatToDo: String? = nil, exitCode: ExitCode = .failure, request: RequestOutcome? = nil) {
         self.reason = reason
         self.whatToDo = whatToDo
         self.exitCode = exitCode

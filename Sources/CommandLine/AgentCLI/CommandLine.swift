@@ -14,8 +14,7 @@ private var lacksAgent: Bool {
     guard let file = try? ConfigurationText(file: defaultConfiguration) else { return false }
     let socket = (try? file.path("control_socket")) ?? defaultControlSocket
     do {
-        let _: JSONValue = try ControlClient(socket: socket, timeout: .seconds(2)).get(
-            "/v1/members")
+        let _: JSONValue = try ControlClient(socket: socket, timeout: .seconds(2)).get("/v1/members")
         return false
     } catch {
         return CommandFailure(wrapping: error).exitCode == .noAgent

@@ -41,8 +41,7 @@ struct Invocation {
     }
 
     /// Prints the answer, with --json as JSON. Returns success.
-    @discardableResult func show(_ answer: some Encodable, as view: (Screen) -> String) -> ExitCode
-    {
+    @discardableResult func show(_ answer: some Encodable, as view: (Screen) -> String) -> ExitCode {
         if isJSON { console.outRaw(answer.json.pretty) } else { console.show(view(console.screen)) }
         return .success
     }
@@ -66,9 +65,7 @@ struct Invocation {
     }
 
     /// The parsed value of an option; nil if the option is not given. `form` describes the valid values.
-    func value<Value>(_ option: OptionSpec, _ form: String, _ parse: (String) -> Value?) throws
-        -> Value?
-    {
+    func value<Value>(_ option: OptionSpec, _ form: String, _ parse: (String) -> Value?) throws -> Value? {
         guard let text = arguments[option] else { return nil }
         if let value = parse(text) { return value }
         throw misuse("--\(option.name) takes \(form), not \"\(text)\"")

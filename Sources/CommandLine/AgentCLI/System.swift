@@ -17,8 +17,7 @@ func currentEnvironment() -> [String: String] {
     var variables: [String: String] = [:]
     var entry = environ
     while let text = entry.pointee {
-        let pair = String(cString: text).split(
-            separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        let pair = String(cString: text).split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
         if pair.count == 2 { variables[String(pair[0])] = String(pair[1]) }
         entry += 1
     }
@@ -43,15 +42,12 @@ func makeTemporaryDirectory(_ name: String) throws -> String {
     guard mkdtemp(&template) != nil else {
         throw UVError(errno: errno, operation: "make a directory in", subject: parent)
     }
-    return String(
-        decoding: template.dropLast().map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+    return String(decoding: template.dropLast().map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
 }
 
 extension Loop {
     /// Starts some work, and runs the loop until the work reports its result.
-    func result<Value>(of work: (_ finish: @escaping (Value) -> Void) throws -> Void) throws
-        -> Value
-    {
+    func result<Value>(of work: (_ finish: @escaping (Value) -> Void) throws -> Void) throws -> Value {
         var result: Value?
         try work {
             result = $0
@@ -71,11 +67,9 @@ func findSGLang(for profile: Profile, in container: Container?, environment: [St
     defer { loop.close() }
     return try loop.result { done in
         SGLangFinder(
-            loop, environment: environment, unset: profile.unset, searchPaths: profile.searchPaths,
-            in: container
+            loop, environment: environment, unset: profile.unset, searchPaths: profile.searchPaths, in: container
         ).find(
-            python: profile.command.first ?? "python3", source: profile.source,
-            within: .seconds(30)
+            python: profile.command.first ?? "python3", source: profile.source, within: .seconds(30)
         ) { done($0.map(\.sglang)) }
     }
 }

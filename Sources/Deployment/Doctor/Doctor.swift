@@ -75,16 +75,13 @@ struct Checker {
     }
 
     mutating func report(
-        _ severity: Severity, _ node: NodeID?, die: DieID? = nil, _ evidence: String,
-        remedy: String = ""
+        _ severity: Severity, _ node: NodeID?, die: DieID? = nil, _ evidence: String, remedy: String = ""
     ) {
         doctorReport.report(check, severity, node, die: die, evidence, remedy: remedy)
     }
 
     /// Reports that a fact is unknown, with the reason.
-    mutating func report(
-        _ node: NodeID, die: DieID? = nil, gap: Gap, as severity: Severity = .unknown
-    ) {
+    mutating func report(_ node: NodeID, die: DieID? = nil, gap: Gap, as severity: Severity = .unknown) {
         report(severity, node, die: die, "\(gap)", remedy: gap.complaint?.remedy ?? gap.kind.remedy)
     }
 
@@ -116,9 +113,7 @@ struct Checker {
         for (node, found) in answered {
             for problem in found.troubles {
                 // The agent needs a repair, but it may still be able to launch.
-                report(
-                    cluster.isOneGroup ? .risk : .error, node, problem.evidence,
-                    remedy: problem.remedy)
+                report(cluster.isOneGroup ? .risk : .error, node, problem.evidence, remedy: problem.remedy)
             }
         }
         return names(cluster.nodes.map(\.node))

@@ -15,10 +15,7 @@ public struct PlannedShard: Codable, Hashable, Sendable {
     /// The ports on which it may listen in any generation, including the ranges in which HCCL searches.
     public let reservedPorts: [PortRange]
 
-    public init(
-        name: String, role: Role, environment: [NamedValue], unset: [String],
-        reservedPorts: [PortRange]
-    ) {
+    public init(name: String, role: Role, environment: [NamedValue], unset: [String], reservedPorts: [PortRange]) {
         self.name = name
         self.role = role
         self.environment = environment
@@ -59,9 +56,7 @@ public struct PlannedPort: Codable, Hashable, Sendable {
     /// Set if no fixed port is planned. Then this port represents a range from which any port may be taken.
     public let searched: SearchedPorts?
 
-    public init(
-        _ endpoint: Endpoint, _ state: State, reason: String = "", of searched: SearchedPorts? = nil
-    ) {
+    public init(_ endpoint: Endpoint, _ state: State, reason: String = "", of searched: SearchedPorts? = nil) {
         self.endpoint = endpoint
         self.state = state
         self.reason = reason
@@ -242,9 +237,7 @@ public struct FabricProbe: Codable, Hashable, Sendable {
     /// The result as a text for people.
     public let text: String
 
-    public init(
-        from: NodeID, die: DieID, to: NodeID, address: String, isSound: Fact<Bool>, text: String
-    ) {
+    public init(from: NodeID, die: DieID, to: NodeID, address: String, isSound: Fact<Bool>, text: String) {
         self.from = from
         self.die = die
         self.to = to

@@ -20,16 +20,14 @@ public struct InstalledSoftware: Codable, Hashable, Sendable {
     /// True if the last preflight has shown that `--enable-metrics` breaks `/v1/loads`. Only a launch asks for this.
     public var breaksWithMetrics: Bool?
 
-    public init(
-        sglang: Fact<String>? = nil, router: Fact<[String]>? = nil, memfabric: Fact<String>? = nil
-    ) {
+    public init(sglang: Fact<String>? = nil, router: Fact<[String]>? = nil, memfabric: Fact<String>? = nil) {
         self.memfabric = memfabric
         self.sglang = sglang
         self.router = router
     }
 
-    /// Nil if SGLang is not needed, or if the node cannot tell its version. The length is limited, because the
-    /// version becomes a part of the Raft log.
+    /// Nil if SGLang is not needed, or if the node cannot tell its version. The length is limited, because the version
+    /// becomes a part of the Raft log.
     public var version: Version? { Self.version(sglang) }
 
     /// Nil if nothing is known about SGLang, so that the profile is launched as it is written.
@@ -61,10 +59,7 @@ public struct InstalledSoftware: Codable, Hashable, Sendable {
 
     /// What the agent cannot see before each version of SGLang. Source: the members of `/v1/loads` in each version.
     fileprivate static let blindSpots = [
-        (
-            "0.5.17",
-            "a hung scheduler, a lost request and a stuck transfer are found only after five minutes"
-        ),
+        ("0.5.17", "a hung scheduler, a lost request and a stuck transfer are found only after five minutes"),
         (
             "0.5.17",
             "a slow decode group and rejected draft tokens are not found, nor is a hung detokenizer under traffic"
@@ -81,8 +76,7 @@ public struct TransferMismatch: Hashable, Sendable {
 
     /// Nil if the versions fit, or if one of them is unknown.
     public init?(sglang: Version?, memfabric: Version?) {
-        guard let sglang, let memfabric,
-            let needed = MemFabric.behaviour(of: memfabric).oldestSGLang, sglang < needed
+        guard let sglang, let memfabric, let needed = MemFabric.behaviour(of: memfabric).oldestSGLang, sglang < needed
         else { return nil }
         (self.sglang, self.memfabric, self.needed) = (sglang, memfabric, needed)
     }
@@ -105,13 +99,10 @@ extension Checker {
         }
         for (node, software) in cluster.installed {
             if let doubt = software.doubt {
-                report(
-                    .unknown, node, doubt,
-                    remedy: "if SGLang rejects an argument, correct it in `overrides`")
+                report(.unknown, node, doubt, remedy: "if SGLang rejects an argument, correct it in `overrides`")
             }
             for (version, text) in InstalledSoftware.blindSpots {
-                guard let installed = software.version, let first = Version(version),
-                    installed < first
+                guard let installed = software.version, let first = Version(version), installed < first
                 else { continue }
                 report(.info, node, "with SGLang \(installed), \(text)")
             }
@@ -145,9 +136,7 @@ extension Checker {
             shown: { "a version \($0 ? "with" : "without") a shared store" },
             remedy: "install one version on all prefill and decode nodes")
         for (node, version) in versions {
-            guard
-                let mismatch = TransferMismatch(
-                    sglang: cluster.software[node]?.version, memfabric: version)
+            guard let mismatch = TransferMismatch(sglang: cluster.software[node]?.version, memfabric: version)
             else { continue }
             report(.warning, node, mismatch.evidence, remedy: mismatch.remedy)
         }

@@ -27,8 +27,7 @@ public struct GateFinding: Codable, Hashable, Sendable {
     public let remedy: String
 
     public init(
-        _ effect: Effect, _ check: Check, node: NodeID?, dies: [DieID] = [], evidence: String,
-        remedy: String = ""
+        _ effect: Effect, _ check: Check, node: NodeID?, dies: [DieID] = [], evidence: String, remedy: String = ""
     ) {
         self.effect = effect
         self.check = check
@@ -57,8 +56,7 @@ public struct AcceptedFinding: Codable, Hashable, Sendable {
     }
 
     fileprivate func covers(_ finding: Finding, die: DieID?) -> Bool {
-        check == finding.check && (node == nil || node == finding.node)
-            && (self.die == nil || self.die == die)
+        check == finding.check && (node == nil || node == finding.node) && (self.die == nil || self.die == die)
     }
 }
 
@@ -77,8 +75,8 @@ extension ClusterExamination {
 }
 
 extension [GateFinding] {
-    /// The errors and risks of one node, errors first. What all the nodes have says nothing against one of them, except a fault
-    /// of a die.
+    /// The errors and risks of one node, errors first. What all the nodes have says nothing against one of them, except
+    /// a fault of a die.
     public func against(_ node: NodeID, among nodes: [NodeID]) -> [GateFinding] {
         filter { finding in
             guard finding.node == node, [.blocks, .risk].contains(finding.effect) else {
@@ -91,8 +89,8 @@ extension [GateFinding] {
         }
     }
 
-    /// The finding because of which another node should replace this one of a group. Weights and software count only
-    /// if they are not wrong on all nodes of the group.
+    /// The finding because of which another node should replace this one of a group. Weights and software count only if
+    /// they are not wrong on all nodes of the group.
     public func obstacle(of node: NodeID, among nodes: [NodeID]) -> GateFinding? {
         let blocking = filter { $0.effect == .blocks }
         return blocking.first { finding in
@@ -102,8 +100,7 @@ extension [GateFinding] {
                 || nodes.contains { other in
                     !blocking.contains { $0.check == finding.check && $0.node ?? other == other }
                 }
-            return finding.check.isOfOneNode
-                || [.weights, .versions].contains(finding.check) && isExceptional
+            return finding.check.isOfOneNode || [.weights, .versions].contains(finding.check) && isExceptional
         }
     }
 }
@@ -122,8 +119,7 @@ extension DoctorReport {
             findings.compactMap { finding -> GateFinding? in
                 // A finding is split if only some of its dies are accepted.
                 let dies = finding.dies.filter { effect(finding, $0) == wanted }
-                let applies =
-                    finding.dies.isEmpty ? effect(finding, nil) == wanted : !dies.isEmpty
+                let applies = finding.dies.isEmpty ? effect(finding, nil) == wanted : !dies.isEmpty
                 guard applies else { return nil }
                 return GateFinding(
                     wanted, finding.check, node: finding.node, dies: dies,

@@ -19,8 +19,7 @@ struct Common<Value: Hashable> {
     /// The most frequent value. Nil if two values are equally frequent.
     var usual: Value? {
         guard let first = parties.first else { return nil }
-        return parties.count > 1 && parties[1].nodes.count == first.nodes.count
-            ? nil : first.value
+        return parties.count > 1 && parties[1].nodes.count == first.nodes.count ? nil : first.value
     }
 }
 
@@ -36,16 +35,12 @@ extension Checker {
         guard let usual = common.usual else {
             let all = common.parties.map { "\(shown($0.value)) on \(names($0.nodes))" }
             for node in values.map(\.node) {
-                report(
-                    severity, node, "\(subject): " + all.joined(separator: ", "),
-                    remedy: remedy)
+                report(severity, node, "\(subject): " + all.joined(separator: ", "), remedy: remedy)
             }
             return
         }
         for (node, value) in values where value != usual {
-            report(
-                severity, node,
-                "\(subject): \(shown(value)), while most have \(shown(usual))", remedy: remedy)
+            report(severity, node, "\(subject): \(shown(value)), while most have \(shown(usual))", remedy: remedy)
         }
     }
 }

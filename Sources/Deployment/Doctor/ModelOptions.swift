@@ -38,9 +38,7 @@ public struct ModelOptions: Codable, Hashable, Sendable {
         // The arguments in a file are not known.
         if has("--config") { parts = [] }
         let loadsLess =
-            has(
-                "--json-model-override-args", "--kt-weight-path", "--encoder-only",
-                "--language-only")
+            has("--json-model-override-args", "--kt-weight-path", "--encoder-only", "--language-only")
             || arguments.contains { $0.flag.contains("offload") }
         if !loadsLess, parts.contains(.weights) {
             dies = (arguments.number(Flag.tensor) ?? 1) * (arguments.number(Flag.pipeline) ?? 1)

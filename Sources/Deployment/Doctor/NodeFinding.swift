@@ -24,11 +24,11 @@ public struct NodeFinding: Codable, Hashable, Sendable {
         (self.level, self.evidence) = (level, evidence.shortened(to: 500))
     }
 
-    /// Nil if there are no findings. An error on a node that serves is only a risk, because the engine shows that it works.
+    /// Nil if there are no findings. An error on a node that serves is only a risk, because the engine shows that it
+    /// works.
     public init?(_ findings: [GateFinding], dies: [Die], isSpare: Bool) {
         let all = findings.map { finding in
-            let faults = dies.filter { finding.check == .dies && finding.dies.contains($0.id) }
-                .compactMap(\.fault)
+            let faults = dies.filter { finding.check == .dies && finding.dies.contains($0.id) }.compactMap(\.fault)
             let level: Level =
                 switch faults.max() {
                 case .serious, .fatal: .fault

@@ -50,10 +50,7 @@ extension SoftwareFault.Step {
         return switch self {
         case .python: (.error, "Python cannot be started", install)
         case .torch:
-            (
-                .error, "torch_npu cannot be imported",
-                "install versions of torch, torch_npu and CANN that fit together"
-            )
+            (.error, "torch_npu cannot be imported", "install versions of torch, torch_npu and CANN that fit together")
         case .sglang: (.error, "SGLang cannot be imported", install)
         case .command:
             (
@@ -80,7 +77,8 @@ extension SoftwareFault.Step {
         case .metrics:
             (
                 .warning, "with --enable-metrics, this FastAPI makes some routes of SGLang fail",
-                "install fastapi below 0.137, or a newer SGLang. Until then, the engine starts without that flag unless "
+                "install fastapi below 0.137, or a newer SGLang. "
+                    + "Until then, the engine starts without that flag unless "
                     + "your own recipe has it, and failed transfers and lost answers are found later"
             )
         case .proxy:

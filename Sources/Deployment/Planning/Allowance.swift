@@ -1,6 +1,6 @@
 // A deployment decides which programs run on every node, as root. So each node limits it with its own configuration
-// file. Without any setting, a deployment may use what the file's own deployment and the published profiles use,
-// and the settings that are known to be harmless.
+// file. Without any setting, a deployment may use what the file's own deployment and the published profiles use, and
+// the settings that are known to be harmless.
 
 import Ascend
 public import Base
@@ -37,8 +37,8 @@ public struct Allowance: Sendable {
         deployments + deployments.flatMap { $0.fallbacks.indices.compactMap($0.fallingBack) }
     }
 
-    /// What a new order may ask for. A deployment of an earlier file counts only while it is `current`, or while it is among
-    /// `rollbacks` and keeps the keys of this file. So no order opens a service that has got its key later.
+    /// What a new order may ask for. A deployment of an earlier file counts only while it is `current`, or while it is
+    /// among `rollbacks` and keeps the keys of this file. So no order opens a service that has got its key later.
     public func forOrders(current: [Deployment], rollbacks: [Deployment]) -> Allowance {
         let protected = rollbacks.filter {
             lostProtection(in: $0.profiles, modelPath: $0.modelPath) == nil
@@ -146,9 +146,7 @@ public struct Allowance: Sendable {
 }
 
 extension Allowance.Use {
-    fileprivate static func program(_ words: [String], of part: HarmlessSettings.Part? = nil)
-        -> Self
-    {
+    fileprivate static func program(_ words: [String], of part: HarmlessSettings.Part? = nil) -> Self {
         Self(kind: .programs, text: words.joined(separator: " "), part: part)
     }
 
@@ -204,8 +202,7 @@ extension Profile {
         uses += sysctl.map {
             Use(kind: .settings, text: $0.name, values: Int($0.value) == nil ? [$0.value] : [])
         }
-        return uses
-            + parts.flatMap { settings(of: $0, modelPath: modelPath, programs: programs).joined() }
+        return uses + parts.flatMap { settings(of: $0, modelPath: modelPath, programs: programs).joined() }
     }
 
     private func command(of part: HarmlessSettings.Part) -> [String]? {
@@ -256,8 +253,7 @@ extension Profile {
         case .benchmark: return [settings(benchmark?.arguments ?? [])]
         case .variable:
             return roles.map { role in
-                environment(of: role).map { setting($0.name, [$0.value]) }
-                    + unset.map { setting($0, []) }
+                environment(of: role).map { setting($0.name, [$0.value]) } + unset.map { setting($0, []) }
             }
         }
     }

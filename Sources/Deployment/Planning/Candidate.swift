@@ -12,7 +12,8 @@ public struct Candidate: Hashable, Sendable {
         /// The node keeps or gets a rank only if no eligible node can take it. The launch gate has found errors on it,
         /// or starts have failed because of it.
         case avoided
-        /// The node has just returned from a loss. It keeps or gets a rank only if a role would have no group otherwise.
+        /// The node has just returned from a loss. It keeps or gets a rank only if a role would have no group
+        /// otherwise.
         case recovering
         /// The node keeps a rank only if no eligible node can take it, and gets no new one.
         case draining
@@ -33,9 +34,7 @@ public struct Candidate: Hashable, Sendable {
     /// The penalty of a node on which no engine can start. A suspicion is always lower.
     public static let unfitPenalty = 1_000_000
 
-    public init(
-        node: NodeID, address: String, superPod: String? = nil, eligibility: Eligibility = .eligible
-    ) {
+    public init(node: NodeID, address: String, superPod: String? = nil, eligibility: Eligibility = .eligible) {
         (self.node, self.address, self.superPod) = (node, address, superPod)
         self.eligibility = eligibility
     }
@@ -64,8 +63,7 @@ extension [Candidate] {
     }
 
     /// These candidates with one eligibility replaced by another.
-    public func treating(_ old: Candidate.Eligibility, as new: Candidate.Eligibility) -> [Candidate]
-    {
+    public func treating(_ old: Candidate.Eligibility, as new: Candidate.Eligibility) -> [Candidate] {
         map { $0.eligibility == old ? $0.with(new) : $0 }
     }
 }

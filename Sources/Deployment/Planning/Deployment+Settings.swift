@@ -14,8 +14,8 @@ public struct SettingChange: Codable, Hashable, Sendable {
 }
 
 extension Deployment {
-    /// The settings of a file with exactly this deployment. Default values are left out. A published profile appears
-    /// as its name with overrides. Any other profile appears in full.
+    /// The settings of a file with exactly this deployment. Default values are left out. A published profile appears as
+    /// its name with overrides. Any other profile appears in full.
     public var file: YAMLNode {
         let published = (try? ProfileCatalog.profile(named: profile.name)).map(withEntry)
         if let published, let overrides = profile.overrides(of: published.scaled(to: counts)),
@@ -24,9 +24,7 @@ extension Deployment {
             return file(YAMLNode(.string(profile.name)), published, overrides, fallbacks)
         }
         let none = YAMLNode([:])
-        return file(
-            profile.node, withEntry(profile), none,
-            writtenFallbacks(with: none) ?? fallbacks.map(\.node))
+        return file(profile.node, withEntry(profile), none, writtenFallbacks(with: none) ?? fallbacks.map(\.node))
     }
 
     /// `base` is the profile that a reader makes from `written` before it applies `groups` and `overrides`.
@@ -39,12 +37,8 @@ extension Deployment {
         let changed = settings.changes(from: standard.settings).reduce(file) {
             $0.setting($1.path, to: $1.new)
         }
-        return changed.setting(
-            ["api_key_file"], to: profile.routerKeyFile.map { YAMLNode(.string($0)) }
-        )
-        .setting(
-            ["fallback"],
-            to: fallbacks.isEmpty ? nil : YAMLNode(.list(fallbacks), at: YAMLNode.nowhere))
+        return changed.setting(["api_key_file"], to: profile.routerKeyFile.map { YAMLNode(.string($0)) })
+            .setting(["fallback"], to: fallbacks.isEmpty ? nil : YAMLNode(.list(fallbacks), at: YAMLNode.nowhere))
     }
 
     private func withEntry(_ base: Profile) -> Profile {
@@ -79,8 +73,7 @@ extension Deployment {
             let before = old.fallbacks.first { $0.name == new.name } ?? new
             // An override changes the fallbacks too. It is listed once.
             return new.changes(from: before).filter { change in
-                change.path != ["router", "groups"]
-                    && !inProfile.contains { $0.path == change.path }
+                change.path != ["router", "groups"] && !inProfile.contains { $0.path == change.path }
             }.map { (path: ["fallback", new.name] + $0.path, old: $0.old, new: $0.new) }
         }
         let changes =
@@ -125,8 +118,7 @@ extension Deployment {
 extension EngineKind {
     fileprivate var setting: JSONValue {
         guard let members = json.objectValue else { return json }
-        return .object(
-            members.filter { $0.value != .null && ($0.name != "mounts" || $0.value != []) })
+        return .object(members.filter { $0.value != .null && ($0.name != "mounts" || $0.value != []) })
     }
 }
 
@@ -159,12 +151,10 @@ extension YAMLNode {
     public func unmasked(_ name: String = "", from original: YAMLNode?) -> YAMLNode {
         guard let original else { return self }
         guard let members else {
-            return line.contains(hiddenSecret) && line == original.masked(name).line
-                ? original : self
+            return line.contains(hiddenSecret) && line == original.masked(name).line ? original : self
         }
         let unmasked = members.map {
-            YAMLMember(
-                $0.name, at: $0.location, $0.value.unmasked($0.name, from: original[$0.name]))
+            YAMLMember($0.name, at: $0.location, $0.value.unmasked($0.name, from: original[$0.name]))
         }
         return YAMLNode(.map(unmasked), at: location)
     }

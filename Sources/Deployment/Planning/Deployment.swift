@@ -17,8 +17,7 @@ public struct Deployment: Hashable, Sendable {
     /// What runs when not even one group of each role fits. The first profile that fits is used.
     public var fallbacks: [Profile] = []
 
-    public init(profile: Profile, modelPath: String, engine: EngineKind, policy: Policy = Policy())
-    {
+    public init(profile: Profile, modelPath: String, engine: EngineKind, policy: Policy = Policy()) {
         (self.profile, self.modelPath, self.engine) = (profile, modelPath, engine)
         self.policy = policy
     }
@@ -52,8 +51,7 @@ extension Deployment: Codable {
     public init(from decoder: any Decoder) throws {
         let fields = try decoder.container(keyedBy: CodingKeys.self)
         try self.init(
-            profile: Profile.parse(
-                fields.decode(String.self, forKey: .profileYAML), file: "profile_yaml"),
+            profile: Profile.parse(fields.decode(String.self, forKey: .profileYAML), file: "profile_yaml"),
             modelPath: fields.decode(String.self, forKey: .modelPath),
             engine: fields.decode(EngineKind.self, forKey: .engine),
             policy: fields.decode(Policy.self, forKey: .policy))
@@ -62,8 +60,7 @@ extension Deployment: Codable {
             try Profile.parse($0, file: "fallbacks")
         }
         if let endpointError {
-            throw DecodingError.dataCorruptedError(
-                forKey: .endpoint, in: fields, debugDescription: endpointError)
+            throw DecodingError.dataCorruptedError(forKey: .endpoint, in: fields, debugDescription: endpointError)
         }
     }
 }

@@ -13,9 +13,7 @@ struct Memo<Input: Equatable & Sendable, Output: Sendable>: Sendable {
     }
 
     /// The result for this input. It is computed only if it is not stored.
-    mutating func result<Failure>(
-        for input: Input, _ work: () throws(Failure) -> Output
-    ) throws(Failure) -> Output {
+    mutating func result<Failure>(for input: Input, _ work: () throws(Failure) -> Output) throws(Failure) -> Output {
         if let known = results.first(where: { $0.input == input }) { return known.output }
         let output = try work()
         if results.count == limit { results.removeFirst() }
@@ -40,9 +38,7 @@ public struct KnownPlans: Sendable {
     public mutating func schedule(
         _ deployment: Deployment, on candidates: [Candidate], keeping holdings: Holdings
     ) -> Plan {
-        memo.result(
-            for: Question(deployment: deployment, candidates: candidates, holdings: holdings)
-        ) {
+        memo.result(for: Question(deployment: deployment, candidates: candidates, holdings: holdings)) {
             Scheduler.schedule(deployment, on: candidates, keeping: holdings)
         }
     }

@@ -10,8 +10,8 @@ public struct WordChange: Codable, Hashable, Sendable {
     public let old: [String]
     public let new: [String]
 
-    /// The changes that turn one list into the other, from the first to the last. A secret that has changed
-    /// appears as a change, but without its values.
+    /// The changes that turn one list into the other, from the first to the last. A secret that has changed appears as
+    /// a change, but without its values.
     static func between(_ old: [String], _ new: [String]) -> [WordChange] {
         var removed: Set<Int> = []
         var inserted: Set<Int> = []

@@ -26,8 +26,7 @@ public struct LaunchHash: Hashable, Sendable {
         // One worker of each role stands for all, so that the arguments that name workers count too.
         let workers = deployment.profile.roles.map {
             PlannedWorker(
-                group: $0.role.group(0), role: $0.role, http: Endpoint(host: "worker", port: 0),
-                bootstrapPort: 0)
+                group: $0.role.group(0), role: $0.role, http: Endpoint(host: "worker", port: 0), bootstrapPort: 0)
         }
         let ranks = group.ranks.indices.flatMap { rank in
             let spec = LaunchSpec.make(
@@ -72,13 +71,12 @@ extension Deployment {
         return scaled.profile.hasCommand(for: group) && scaled.keeps(group)
     }
 
-    /// Whether a prefill group of one deployment and a decode group of the other may serve a request together. They may if
-    /// one of the two roles has the same program, weights and shared arguments in both.
+    /// Whether a prefill group of one deployment and a decode group of the other may serve a request together. They may
+    /// if one of the two roles has the same program, weights and shared arguments in both.
     public func canPair(with other: Deployment) -> Bool {
         let roles = profile.roles.map(\.role)
         guard roles == other.profile.roles.map(\.role) else { return false }
-        return roles == [.mixed]
-            || roles.contains { sharedSettings(of: $0) == other.sharedSettings(of: $0) }
+        return roles == [.mixed] || roles.contains { sharedSettings(of: $0) == other.sharedSettings(of: $0) }
     }
 
     private func sharedSettings(of role: Role) -> (EngineKind, String, [String]) {

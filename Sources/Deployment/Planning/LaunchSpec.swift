@@ -105,12 +105,9 @@ public struct LaunchSpec: Codable, Hashable, Sendable {
     public mutating func selectRehearsedVersion(of profile: Profile) {
         let name = "GLM_REHEARSAL_SGLANG"
         let known = CommandGrammar.engines.filter { profile.sglang?.contains($0.version) ?? false }
-        guard role.isEngine, known.count == 1, !environment.contains(where: { $0.name == name })
-        else { return }
+        guard role.isEngine, known.count == 1, !environment.contains(where: { $0.name == name }) else { return }
         let memfabric = environment.last { $0.name == MemFabric.rehearsalVariable }?.value
-        guard
-            MemFabric.behaviour(of: memfabric.flatMap { Version($0) }).transfers(
-                withSGLang: known[0].version)
+        guard MemFabric.behaviour(of: memfabric.flatMap { Version($0) }).transfers(withSGLang: known[0].version)
         else { return }
         environment.append(NamedValue(name, known[0].version.description))
     }

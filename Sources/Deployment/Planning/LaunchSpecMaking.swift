@@ -8,8 +8,7 @@ extension LaunchSpec {
     /// The launch spec of one rank of a group, or of the router.
     /// `modelPath` is the directory of the weights, and `interface` is the network interface of the node's address.
     public static func make(
-        profile: Profile, modelPath: String, plan: Plan, group name: GroupName, rank: NodeRank,
-        interface: String
+        profile: Profile, modelPath: String, plan: Plan, group name: GroupName, rank: NodeRank, interface: String
     ) -> LaunchSpec {
         guard let group = plan.group(name), group.ranks.indices.contains(rank.value) else {
             fatalError("epoch \(plan.epoch) has no rank \(rank) of \(name)")
@@ -140,7 +139,8 @@ extension Profile {
 
 extension RouterProfile {
     /// The arguments of the router. An argument with worker placeholders of one role is repeated for every worker of
-    /// that role. `--worker-urls` and an argument that names two roles stay one argument, with a value for every worker.
+    /// that role. `--worker-urls` and an argument that names two roles stay one argument, with a value for every
+    /// worker.
     fileprivate func words(_ values: [String: String], _ workers: [PlannedWorker]) -> [String] {
         var common = values
         common["router_host"] = Template(host).expanded(values)

@@ -52,10 +52,7 @@ struct PlacementSearch {
         func ranked(_ nodes: [Int]) -> [Int] {
             nodes.sorted().sorted { candidates[$0].preference < candidates[$1].preference }
         }
-        pods =
-            names.isEmpty
-            ? [(nil, ranked(unknown))]
-            : names.map { ($0, ranked(members[$0, default: []] + unknown)) }
+        pods = names.isEmpty ? [(nil, ranked(unknown))] : names.map { ($0, ranked(members[$0, default: []] + unknown)) }
     }
 
     /// A placement in which each group has all its nodes or none.
@@ -64,8 +61,7 @@ struct PlacementSearch {
         var placement = kept
         var tries = shapes.count + Self.maximumRetries
         if groupThatNeverFits != nil || !complete(&placement, shapes.indices, tries: &tries) {
-            placement = placeSome(
-                kept: kept, assigned: Set(holdings.groups.filter(\.isAssigned).map(\.group)))
+            placement = placeSome(kept: kept, assigned: Set(holdings.groups.filter(\.isAssigned).map(\.group)))
         }
         Preemption(search: self, holdings: holdings, kept: kept).apply(to: &placement)
         return placement
@@ -98,15 +94,12 @@ struct PlacementSearch {
     /// The latter does not return to a node that is drained.
     private func kept(from holdings: Holdings) -> Placement {
         var placement = Placement(
-            holders: shapes.map { Array(repeating: nil, count: $0.nodes) },
-            groups: candidates.map { _ in [] })
+            holders: shapes.map { Array(repeating: nil, count: $0.nodes) }, groups: candidates.map { _ in [] })
         let usable = candidates.indices.filter(isUsable)
         let indices = Dictionary(usable.map { (candidates[$0].node, $0) }) { first, _ in first }
         let groups = Dictionary(zip(shapes.map(\.name), 0...)) { first, _ in first }
         let draining = Set(candidates.filter { $0.eligibility == .draining }.map(\.node))
-        for held in holdings.groups.filter(\.isAssigned)
-            + holdings.groups.filter({ !$0.isAssigned })
-        {
+        for held in holdings.groups.filter(\.isAssigned) + holdings.groups.filter({ !$0.isAssigned }) {
             guard let group = groups[held.group] else { continue }
             let nodes = held.nodes.map {
                 $0.flatMap { held.isAssigned || !draining.contains($0) ? indices[$0] : nil }
@@ -126,8 +119,8 @@ struct PlacementSearch {
         placement.assign(holders, to: group)
     }
 
-    /// Places as many groups as possible. An assigned group with all its nodes keeps them. The free nodes go first to the
-    /// roles without a group, then to the other groups without nodes, and last to ranks that only should move.
+    /// Places as many groups as possible. An assigned group with all its nodes keeps them. The free nodes go first to
+    /// the roles without a group, then to the other groups without nodes, and last to ranks that only should move.
     private func placeSome(kept: Placement, assigned: Set<GroupName>) -> Placement {
         var placement = kept
         let stays = { kept.isPlaced($0) && assigned.contains(shapes[$0].name) }
@@ -152,22 +145,18 @@ struct PlacementSearch {
     private func fits(_ group: Int, beside others: [Int]) -> Bool {
         others.allSatisfy { other in
             if other == group { return true }
-            return devices[group] & devices[other] == 0
-                && claims[group].collision(with: claims[other]) == nil
+            return devices[group] & devices[other] == 0 && claims[group].collision(with: claims[other]) == nil
         }
     }
 
     /// A group that is larger than every super pod.
     private var groupThatNeverFits: GroupShape? {
-        let largest =
-            pods.map { $0.members.count(where: isUsable) }.max() ?? 0
+        let largest = pods.map { $0.members.count(where: isUsable) }.max() ?? 0
         return shapes.first { $0.nodes > largest }
     }
 
     /// Gives each of these groups all its nodes. If that is impossible, the placement stays as it was.
-    private func complete(_ placement: inout Placement, _ groups: Range<Int>, tries: inout Int)
-        -> Bool
-    {
+    private func complete(_ placement: inout Placement, _ groups: Range<Int>, tries: inout Int) -> Bool {
         guard let group = groups.first else { return true }
         tries -= 1
         if tries < 0 { return false }
@@ -197,8 +186,7 @@ struct PlacementSearch {
         var rest = pod[...]
         func bestFreeNode() -> Int? {
             rest = rest.drop {
-                !candidates[$0].takesNewRanks || holders.contains($0)
-                    || !fits(group, beside: placement.groups[$0])
+                !candidates[$0].takesNewRanks || holders.contains($0) || !fits(group, beside: placement.groups[$0])
             }
             return rest.first
         }
@@ -216,8 +204,7 @@ struct PlacementSearch {
             candidates[node].eligibility == .draining ? (0, .max, 0) : candidates[node].preference
         }
         for rank in nodes.indices.sorted(by: { value(nodes[$0]) > value(nodes[$1]) }) {
-            guard value(nodes[rank]) > (0, 0, 0), let free = bestFreeNode(),
-                value(free) < value(nodes[rank])
+            guard value(nodes[rank]) > (0, 0, 0), let free = bestFreeNode(), value(free) < value(nodes[rank])
             else { break }
             nodes[rank] = free
             holders[rank] = free
@@ -230,8 +217,7 @@ struct PlacementSearch {
         let held = kept(from: holdings).groups
         let usable = candidates.indices.count { candidates[$0].takesNewRanks || !held[$0].isEmpty }
         var free = unconstrained(nodes: usable)
-        if pods.count > 1, free.place().isComplete,
-            let open = shapes.indices.first(where: { !placement.isPlaced($0) })
+        if pods.count > 1, free.place().isComplete, let open = shapes.indices.first(where: { !placement.isPlaced($0) })
         {
             let group = groupThatNeverFits ?? shapes[open]
             return .noSuperPodFits(group: group.name, nodes: group.nodes)

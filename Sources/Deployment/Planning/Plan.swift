@@ -17,8 +17,7 @@ public struct Plan: Hashable, Sendable {
     public var spares: [NodeID]
 
     public init(
-        epoch: Epoch, revision: UInt64 = 1, groups: [Assignment], unplaced: [UnplacedGroup] = [],
-        spares: [NodeID]
+        epoch: Epoch, revision: UInt64 = 1, groups: [Assignment], unplaced: [UnplacedGroup] = [], spares: [NodeID]
     ) {
         (self.epoch, self.revision) = (epoch, revision)
         (self.groups, self.unplaced, self.spares) = (groups, unplaced, spares)
@@ -33,9 +32,7 @@ public struct Plan: Hashable, Sendable {
 
     /// All wanted groups, with or without nodes, in the order of the profile.
     public var wanted: [(name: GroupName, role: Role)] {
-        let all =
-            groups.map { (name: $0.name, role: $0.role) }
-            + unplaced.map { (name: $0.name, role: $0.role) }
+        let all = groups.map { (name: $0.name, role: $0.role) } + unplaced.map { (name: $0.name, role: $0.role) }
         guard !unplaced.isEmpty else { return all }
         return [Role.prefill, .decode, .mixed, .store, .router].flatMap { role in
             all.filter { $0.role == role }.sorted {
@@ -80,7 +77,8 @@ public struct UnplacedGroup: Hashable, Sendable {
     }
 }
 
-/// The assignment of one group: an engine instance, a router or the transfer store. A running group restarts only if this value changes.
+/// The assignment of one group: an engine instance, a router or the transfer store. A running group restarts only if
+/// this value changes.
 public struct Assignment: Hashable, Sendable {
     public let name: GroupName
     public let role: Role
@@ -96,8 +94,8 @@ public struct Assignment: Hashable, Sendable {
     public var bootstrap: Endpoint?
     /// The address of the transfer store. Nil if the engines do not use one.
     public var store: Endpoint?
-    /// The owner of the transfer store, if that is another group. Where the installed MemFabric shares the store, the owner
-    /// must run before this group starts, and this group ends when the owner ends.
+    /// The owner of the transfer store, if that is another group. Where the installed MemFabric shares the store, the
+    /// owner must run before this group starts, and this group ends when the owner ends.
     public var needs: [GroupName]
     public var launchHash: LaunchHash
     /// The metrics port of a router whose predecessor has the port of the profile.
@@ -158,8 +156,6 @@ public struct PlannedWorker: Hashable, Sendable {
     public var url: String { "http://\(http)" }
 
     public init(_ group: Assignment) {
-        self.init(
-            group: group.name, role: group.role, http: group.http,
-            bootstrapPort: group.bootstrap?.port)
+        self.init(group: group.name, role: group.role, http: group.http, bootstrapPort: group.bootstrap?.port)
     }
 }

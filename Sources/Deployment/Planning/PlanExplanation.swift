@@ -1,5 +1,5 @@
-// Explains a plan. For every rank it names the scheduler rule that chose the node. For every node without a rank it gives
-// the reason. The explanation follows from the plan, the previous plan and the configured nodes.
+// Explains a plan. For every rank it names the scheduler rule that chose the node. For every node without a rank it
+// gives the reason. The explanation follows from the plan, the previous plan and the configured nodes.
 
 public import Base
 
@@ -77,8 +77,7 @@ public struct PlanExplanation: Hashable, Sendable {
         }
         let holders = Set(plan.groups.filter { $0.role.isEngine }.flatMap(\.nodes))
         idle = candidates.map(\.node).filter { !holders.contains($0) }.map { node in
-            IdleNode(
-                node: node, isSpare: plan.spares.contains(node), isCordoned: closed.contains(node))
+            IdleNode(node: node, isSpare: plan.spares.contains(node), isCordoned: closed.contains(node))
         }
         ended = (previous?.groups ?? []).map(\.name).filter { !plan.contains($0) }
         unplaced = plan.unplaced

@@ -84,8 +84,7 @@ extension YAMLReader {
         let list = fields["always"] == nil ? fields.required("accept") : fields["accept"]
         let entries = list?.list(of: "findings, each {check, node, die}") ?? []
         return .check(
-            accepting: entries.compactMap { $0.acceptedFinding(nodes) },
-            always: fields["always"]?.boolean() ?? false)
+            accepting: entries.compactMap { $0.acceptedFinding(nodes) }, always: fields["always"]?.boolean() ?? false)
     }
 
     private func acceptedFinding(_ nodes: [NodeID]?) -> AcceptedFinding? {
@@ -95,17 +94,13 @@ extension YAMLReader {
         else { return nil }
         let node = fields["node"]?.string(expected: "the name of a node")
         if let node, let known = nodes?.map(\.name), !known.contains(node) {
-            fields["node"]?.report(
-                "there is no node \"\(node)\" in nodes\(suggestion(for: node, in: known))")
+            fields["node"]?.report("there is no node \"\(node)\" in nodes\(suggestion(for: node, in: known))")
         }
         let die = fields["die"]?.integer(in: 0...63)
         if let die = fields["die"], fields["node"] == nil {
-            die.report(
-                "expected node together with die: without it, this die of every node would be accepted"
-            )
+            die.report("expected node together with die: without it, this die of every node would be accepted")
         }
-        return AcceptedFinding(
-            check: check, node: node.map { NodeID($0) }, die: die.map { DieID($0) })
+        return AcceptedFinding(check: check, node: node.map { NodeID($0) }, die: die.map { DieID($0) })
     }
 }
 
@@ -113,7 +108,8 @@ extension YAMLReader {
 
 extension Policy: Codable {
     /// All settings, including those that have their default value.
-    /// The defaults of `fallback_return` and `random_weights` are left out, because an agent of 2.0.0 refuses these settings.
+    /// The defaults of `fallback_return` and `random_weights` are left out, because an agent of 2.0.0 refuses these
+    /// settings.
     var settings: JSONValue {
         let durations = Timing.durations.map {
             JSONValue.Member($0.key, .string(timing[keyPath: $0.value].shortForm))
@@ -174,8 +170,7 @@ extension YAMLNode {
         case .string(let text): self.init(.scalar(.init(text, isPlain: false)), at: place)
         case .array(let elements): self.init(.list(elements.map(YAMLNode.init)), at: place)
         case .object(let members):
-            self.init(
-                .map(members.map { YAMLMember($0.name, at: place, YAMLNode($0.value)) }), at: place)
+            self.init(.map(members.map { YAMLMember($0.name, at: place, YAMLNode($0.value)) }), at: place)
         default: self = .plain(json.compact)
         }
     }

@@ -1,5 +1,5 @@
-// A request needs one group of every role. If a role has no group that can start and no node is free, it takes nodes from
-// a role that has several groups. The groups that lose their nodes start again when nodes return.
+// A request needs one group of every role. If a role has no group that can start and no node is free, it takes nodes
+// from a role that has several groups. The groups that lose their nodes start again when nodes return.
 
 import Base
 import Profiles
@@ -19,22 +19,18 @@ struct Preemption {
             else { continue }
             // An obsolete group still serves the role. The rollout decides when it makes way.
             let isServed = groups(of: role).contains { activity(of: $0) == .obsolete }
-            if isServed, wanted.contains(where: placement.isPlaced),
-                !holdings.handingOver.contains(role)
-            {
+            if isServed, wanted.contains(where: placement.isPlaced), !holdings.handingOver.contains(role) {
                 continue
             }
-            // The role looks for nodes that are not avoided, and then for better ones than it has. Any node is better than none.
+            // The role looks for nodes that are not avoided, and then for better ones than it has. Any node is better
+            // than none.
             let penalty =
                 wanted.filter(placement.isPlaced).compactMap {
-                    placement.holders[$0].compactMap { $0.map { search.candidates[$0].penalty } }
-                        .max()
+                    placement.holders[$0].compactMap { $0.map { search.candidates[$0].penalty } }.max()
                 }.min() ?? .max
             let isSuspicion = penalty < Candidate.unfitPenalty
             if let found = [0, penalty].lazy.compactMap({ [placement] in
-                place(
-                    group, in: placement, with: search.excluding(fromPenalty: $0),
-                    sparesLoads: isSuspicion)
+                place(group, in: placement, with: search.excluding(fromPenalty: $0), sparesLoads: isSuspicion)
             }).first {
                 placement = found
             }
@@ -42,9 +38,7 @@ struct Preemption {
     }
 
     /// The placement in which the group has nodes. Only groups whose nodes it takes lose theirs.
-    private func place(
-        _ group: Int, in before: Placement, with search: PlacementSearch, sparesLoads: Bool
-    )
+    private func place(_ group: Int, in before: Placement, with search: PlacementSearch, sparesLoads: Bool)
         -> Placement?
     {
         let own = kept.holders[group].map { $0.flatMap { search.isUsable($0) ? $0 : nil } }
@@ -69,12 +63,8 @@ struct Preemption {
     /// The groups that may give up their nodes, the smallest loss first. Every other role keeps its best group.
     private func victims(for group: Int, in placement: Placement) -> [Int] {
         func worth(_ other: Int) -> (Int, Holding.Activity, Int, Int) {
-            let ownsStore =
-                holdings.isStoreShared && holdings.storeOwner == search.shapes[other].name
-            return (
-                search.canStart(other, in: placement) ? 1 : 0, activity(of: other),
-                ownsStore ? 1 : 0, -other
-            )
+            let ownsStore = holdings.isStoreShared && holdings.storeOwner == search.shapes[other].name
+            return (search.canStart(other, in: placement) ? 1 : 0, activity(of: other), ownsStore ? 1 : 0, -other)
         }
         let own = search.shapes[group].role
         let staysInRole = !holdings.mayBorrow && holdings.handingOver.contains(own)
@@ -97,7 +87,8 @@ struct Preemption {
         holdings[search.shapes[group].name]?.activity ?? .waiting
     }
 
-    /// A group that has taken the node of a running one does not keep it yet. It must take it again in each plan until that one ends.
+    /// A group that has taken the node of a running one does not keep it yet. It must take it again in each plan until
+    /// that one ends.
     private func claim(of group: Int) -> (Int, Int) {
         let held = holdings[search.shapes[group].name].flatMap { $0.isAssigned ? $0.nodes : nil }
         let healthy = search.candidates.count { $0.keepsRanks && held?.contains($0.node) ?? false }

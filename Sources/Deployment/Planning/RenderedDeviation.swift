@@ -16,8 +16,7 @@ struct RenderedDeviation {
         guard let first = values.first else { return deviation }
         var shown = deviation
         shown.ours = first ?? deviation.ours
-        if values.contains(where: { $0 != first }),
-            let master = specs.first(where: { $0.role == deviation.place.role })
+        if values.contains(where: { $0 != first }), let master = specs.first(where: { $0.role == deviation.place.role })
         {
             shown.why += " (This is the value of \(master.group) rank \(master.rank); it differs "
             shown.why += "between the shards.)"

@@ -38,8 +38,7 @@ public struct RenderedPlan: Encodable, Sendable {
     ///   - interface: the network interface of a node's address.
     /// - Throws: the settings of the profile that this version does not support.
     public init(
-        profile: Profile, modelPath: String, plan: Plan, sglang: Version? = nil,
-        interface: (NodeID) -> String
+        profile: Profile, modelPath: String, plan: Plan, sglang: Version? = nil, interface: (NodeID) -> String
     ) throws(DialectRefusal) {
         var profile = profile
         if let sglang { profile = try profile.withRouter(of: sglang).withBenchmark(of: sglang) }

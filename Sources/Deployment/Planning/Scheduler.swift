@@ -14,8 +14,7 @@ public enum Scheduler {
     ///   - holdings: the nodes that the groups have now, even for another deployment. What still fits stays.
     /// - Returns: a plan with the epoch after that of `holdings`.
     public static func schedule(
-        _ deployment: Deployment, on candidates: [Candidate],
-        keeping holdings: Holdings = Holdings()
+        _ deployment: Deployment, on candidates: [Candidate], keeping holdings: Holdings = Holdings()
     ) -> Plan {
         let profile = deployment.profile
         var plan = Draft(profile, candidates, holdings, recovering: .unusable).plan
@@ -42,9 +41,7 @@ extension Profile {
     ///   - agentPorts: the ports that the agent uses on every node, if they differ from the default.
     /// - Returns: a plan in which every group has its nodes.
     /// - Throws: why the first group without nodes does not fit.
-    public func plan(on candidates: [Candidate], agentPorts: [UInt16] = []) throws(PlanFailure)
-        -> Plan
-    {
+    public func plan(on candidates: [Candidate], agentPorts: [UInt16] = []) throws(PlanFailure) -> Plan {
         let agent = agentPorts.map { PortClaim(Int($0)...Int($0), "the agent") }
         let claims = groupShapes.flatMap { $0.claims(ofMaster: true) } + routerClaims
         if let failure = PlanFailure(claims, agent) { throw failure }
@@ -64,16 +61,13 @@ private struct Draft {
     private let placement: Placement
     private(set) var plan: Plan
 
-    /// `recovering` is how the engines treat a recovering node. A router or a store stays there, but does not move there.
-    init(
-        _ profile: Profile, _ candidates: [Candidate], _ holdings: Holdings,
-        recovering: Candidate.Eligibility
-    ) {
+    /// `recovering` is how the engines treat a recovering node. A router or a store stays there, but does not move
+    /// there.
+    init(_ profile: Profile, _ candidates: [Candidate], _ holdings: Holdings, recovering: Candidate.Eligibility) {
         (self.profile, self.holdings) = (profile, holdings)
         self.candidates = candidates.treating(.recovering, as: .ineligible)
         search = PlacementSearch(
-            shapes: profile.groupShapes,
-            candidates: candidates.treating(.recovering, as: recovering))
+            shapes: profile.groupShapes, candidates: candidates.treating(.recovering, as: recovering))
         placement = search.place(keeping: holdings)
         // A node that runs only a router is a spare too, because its devices are free.
         let spares = zip(candidates, placement.groups).filter {
@@ -143,10 +137,7 @@ private struct Draft {
 
     private mutating func addStore(on host: String?) {
         guard let store = profile.store, store.process == .standalone else { return }
-        guard
-            let node = candidates.first(where: { $0.address == host && $0.eligibility != .unusable }
-            )
-        else {
+        guard let node = candidates.first(where: { $0.address == host && $0.eligibility != .unusable }) else {
             let reason = plan.unplaced.first?.reason ?? .notEnoughNodes(needed: 1, usable: 0)
             return leaveOut(Role.store.group(0), .store, because: reason)
         }
@@ -171,18 +162,15 @@ private struct Draft {
         for (index, held) in held.enumerated() {
             let stays = held.map { keepsRouter(candidates[$0]) } == true
             guard let node = stays ? held : free.popFirst() ?? held else {
-                let shortage = PlanFailure.notEnoughNodes(
-                    needed: router.groups, usable: plan.routers.count)
+                let shortage = PlanFailure.notEnoughNodes(needed: router.groups, usable: plan.routers.count)
                 leaveOut(
-                    Role.router.group(index), .router,
-                    because: others.lazy.compactMap(collision).first ?? shortage)
+                    Role.router.group(index), .router, because: others.lazy.compactMap(collision).first ?? shortage)
                 continue
             }
             let rank = candidates[node].rank
             let bound = Template(router.host).expanded(["address": rank.address])
             let host = ["0.0.0.0", "::", ""].contains(bound) ? rank.address : bound
-            plan.groups.append(
-                Assignment(.router, index, on: rank, http: endpoint(host, router.port)))
+            plan.groups.append(Assignment(.router, index, on: rank, http: endpoint(host, router.port)))
         }
     }
 
@@ -200,8 +188,7 @@ private struct Draft {
     private mutating func leaveOut(_ name: GroupName, _ role: Role, because reason: PlanFailure) {
         plan.unplaced.append(
             UnplacedGroup(
-                name: name, role: role, formerNodes: holdings[name]?.nodes.compactMap { $0 } ?? [],
-                reason: reason
+                name: name, role: role, formerNodes: holdings[name]?.nodes.compactMap { $0 } ?? [], reason: reason
             ))
     }
 }
@@ -213,9 +200,7 @@ private func endpoint(_ host: String, _ port: Int) -> Endpoint {
 
 extension Assignment {
     /// A router or the transfer store.
-    fileprivate init(
-        _ role: Role, _ index: Int, on rank: PlannedRank, http: Endpoint, store: Endpoint? = nil
-    ) {
+    fileprivate init(_ role: Role, _ index: Int, on rank: PlannedRank, http: Endpoint, store: Endpoint? = nil) {
         self.init(
             name: role.group(index), role: role, index: index, ranks: [rank], distInit: nil,
             http: http, bootstrap: nil, store: store)

@@ -12,10 +12,10 @@ public enum ServiceEndpoint: Hashable, Sendable {
 }
 
 extension ServiceEndpoint: JSONScalar, CustomStringConvertible {
-    /// Reads `10.0.0.100:6688`, `balancer` or `balancer:6688`. Nil for an address that no node can hold, such as loopback.
+    /// Reads `10.0.0.100:6688`, `balancer` or `balancer:6688`. Nil for an address that no node can hold, such as
+    /// loopback.
     public init?(scalar text: String) {
-        guard let parsed = Endpoint(parsing: text == "balancer" ? "balancer:6688" : text),
-            parsed.port > 0
+        guard let parsed = Endpoint(parsing: text == "balancer" ? "balancer:6688" : text), parsed.port > 0
         else { return nil }
         if parsed.host == "balancer" {
             self = .balancer(port: parsed.port)
@@ -48,15 +48,15 @@ extension ServiceEndpoint: JSONScalar, CustomStringConvertible {
         }
     }
 
-    /// What a router may bind, the default first. A router must answer on a floating address as soon as its node gets it.
+    /// What a router may bind, the default first. A router must answer on a floating address as soon as its node gets
+    /// it.
     private var hosts: [String] { address == nil ? ["{address}", "0.0.0.0", "::"] : ["0.0.0.0"] }
 
     /// This profile with routers for the endpoint. It has a standby router, unless the cluster has only one node.
     fileprivate func applied(to profile: Profile, nodes: Int?) -> Profile {
         let host = hosts.first { $0 == profile.routerHost } ?? hosts[0]
         let routers = max(profile.groups(of: .router), min(2, nodes ?? 2))
-        return profile.listening(on: host, port: port).scaled(to: [.router: routers])
-            .withEndpointArguments
+        return profile.listening(on: host, port: port).scaled(to: [.router: routers]).withEndpointArguments
     }
 
     /// Why clients could not reach that profile here. Nil if they can.
@@ -64,9 +64,7 @@ extension ServiceEndpoint: JSONScalar, CustomStringConvertible {
         guard let router = profile.router else {
             return "the endpoint needs a router; set groups.router to 1 or more"
         }
-        guard router.port == port, hosts.contains(router.host),
-            hosts.contains(profile.routerHost ?? "")
-        else {
+        guard router.port == port, hosts.contains(router.host), hosts.contains(profile.routerHost ?? "") else {
             return "the endpoint \(self) needs routers on \(hosts[0]):\(port); "
                 + "remove the host and the port of the router from overrides"
         }
@@ -81,8 +79,7 @@ extension ServiceEndpoint: JSONScalar, CustomStringConvertible {
 
 extension Profile {
     /// This profile with the settings `endpoint` and `api_key_file`. `nodes` is nil if their number is unknown.
-    public func behind(_ endpoint: ServiceEndpoint?, keyFile: String?, nodes: Int? = nil) -> Profile
-    {
+    public func behind(_ endpoint: ServiceEndpoint?, keyFile: String?, nodes: Int? = nil) -> Profile {
         let profile = endpoint?.applied(to: self, nodes: nodes) ?? self
         return keyFile.map(profile.demandingKey) ?? profile
     }

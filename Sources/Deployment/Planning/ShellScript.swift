@@ -89,9 +89,7 @@ struct ShellScript {
         var text = ""
         for (index, word) in argv.enumerated() {
             if index > 0 { text += word.hasPrefix("--") ? " \\\n        " : " " }
-            let isKeyFile =
-                index > 0 && argv[index - 1] == "--api-key"
-                && word.hasPrefix(Profile.keyFileSign + "/")
+            let isKeyFile = index > 0 && argv[index - 1] == "--api-key" && word.hasPrefix(Profile.keyFileSign + "/")
             text +=
                 isKeyFile
                 ? "\"$(cat \(shellQuoted(String(word.dropFirst()))))\"" : shellQuoted(word)

@@ -25,7 +25,8 @@ public enum AllowanceRefusal: Codable, Hashable, Sendable {
         case .invalidProfile(let name, let error): "the profile \(name) cannot be read: \(error)"
         case .unprotected(let name, let node):
             "the deployment removes or changes the `\(name)` that the file of \(node) has. Keep it, "
-                + "or change \(name == "--api-key" ? "`api_key_file` or the flag" : "it") in the file and apply that file"
+                + "or change \(name == "--api-key" ? "`api_key_file` or the flag" : "it") in the file "
+                + "and apply that file"
         }
     }
 }

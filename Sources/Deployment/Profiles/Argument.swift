@@ -16,8 +16,7 @@ public struct Argument: Codable, Hashable, Sendable {
         var arguments: [Argument] = []
         for word in words {
             if word.hasPrefix("--") {
-                let parts = word.split(
-                    separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+                let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
                 arguments.append(Argument(String(parts[0]), parts.dropFirst().map(String.init)))
             } else if !arguments.isEmpty {
                 arguments[arguments.count - 1].values.append(word)

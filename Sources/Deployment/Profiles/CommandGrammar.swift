@@ -1,5 +1,5 @@
-// All arguments that SGLang and its router accept, as listed by their own parsers. Tests/System/Preflight writes these files.
-// An unknown argument stops an engine at its start.
+// All arguments that SGLang and its router accept, as listed by their own parsers. Tests/System/Preflight writes these
+// files. An unknown argument stops an engine at its start.
 
 import Base
 

@@ -40,7 +40,8 @@ extension Profile {
         return wanted
     }
 
-    /// The router for a profile that has none. It has the policy of the published routers, and their port or the next free one.
+    /// The router for a profile that has none. It has the policy of the published routers, and their port or the next
+    /// free one.
     var standardRouter: RouterProfile {
         let workers =
             role(.mixed) == nil

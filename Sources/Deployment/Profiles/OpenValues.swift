@@ -22,8 +22,7 @@ extension ProfileValidation {
     func checkOpenValues(as severity: Severity) {
         func visit(_ node: YAMLNode, at path: [String]) {
             if let open = node.scalarText?.openValue {
-                report(
-                    path, "\(open) is a placeholder; replace it with your own value", as: severity)
+                report(path, "\(open) is a placeholder; replace it with your own value", as: severity)
             }
             for element in node.elements ?? [] { visit(element, at: path) }
             for member in node.members ?? [] { visit(member.value, at: path + [member.name]) }

@@ -23,8 +23,7 @@ extension ProfileResolution {
         for role in overrides["roles"]?.members ?? [] {
             for part in Self.roleParts {
                 let path = ["roles", role.name, part]
-                guard let changes = own[path]?.spelled(as: [profile[path], profile[part]], .engine)
-                else { continue }
+                guard let changes = own[path]?.spelled(as: [profile[path], profile[part]], .engine) else { continue }
                 own = own.setting(path, to: changes)
                 // The other roles keep a common entry that this role removes.
                 if changes.members?.contains(where: {
@@ -70,8 +69,7 @@ private struct Spelling {
         guard name.hasPrefix("--") else { return nil }
         let own = names(of: name)
         return map?.members?.map(\.name).first { other in
-            own.contains(other)
-                || own.contains { $0.hasPrefix(other) } && !names(of: other).isDisjoint(with: own)
+            own.contains(other) || own.contains { $0.hasPrefix(other) } && !names(of: other).isDisjoint(with: own)
         }
     }
 }
@@ -98,14 +96,12 @@ extension YAMLNode {
             // A new common entry would move the entry of a role to another position.
             let isOfRoles = common == nil && own.contains { $0 != nil }
             if !isOfRoles {
-                result = result.setting(
-                    [part, common ?? change.name], to: change.value, at: change.location)
+                result = result.setting([part, common ?? change.name], to: change.value, at: change.location)
             }
             for (role, name) in zip(roles, own)
             where name != nil || isOfRoles && !change.value.isNull {
                 result = result.setting(
-                    ["roles", role.name, part, name ?? change.name], to: change.value,
-                    at: change.location)
+                    ["roles", role.name, part, name ?? change.name], to: change.value, at: change.location)
             }
         }
         return result

@@ -24,7 +24,10 @@ extension PlanFailure: CustomStringConvertible {
     public var fact: String {
         switch self {
         case .notEnoughNodes(let needed, let usable):
-            "the deployment needs \(needed) node\(needed == 1 ? "" : "s"), but \(usable) \(usable == 1 ? "is" : "are") usable"
+            """
+            the deployment needs \(needed) node\(needed == 1 ? "" : "s"), \
+            but \(usable) \(usable == 1 ? "is" : "are") usable
+            """
         case .noSuperPodFits(let group, let nodes):
             "\(group) needs \(nodes) free nodes in one super pod, but no super pod has so many"
         case .portCollision(let first, let second, let port):

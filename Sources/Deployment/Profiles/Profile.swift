@@ -184,8 +184,7 @@ public struct Deviation: Codable, Hashable, Sendable {
             let words = text.split(separator: " ").map(String.init)
             guard words.count >= 2, let kind = Kind(rawValue: words[1]) else { return nil }
             self.init(Role(rawValue: words[0]), kind, words.dropFirst(2).first ?? "")
-            guard description == words.joined(separator: " "), name.isEmpty == (kind == .command)
-            else { return nil }
+            guard description == words.joined(separator: " "), name.isEmpty == (kind == .command) else { return nil }
         }
 
         public var scalar: String { description }
@@ -293,8 +292,7 @@ extension Profile {
     /// The settings of a role that prefill and decode must change together, as words to compare.
     public func sharedSettings(of role: Role) -> [String] {
         let arguments = self.role(role).map(arguments(of:)) ?? []
-        return command + source + paths.map(\.value)
-            + Self.sharedFlags.map { arguments.value([$0]) ?? "" }
+        return command + source + paths.map(\.value) + Self.sharedFlags.map { arguments.value([$0]) ?? "" }
     }
 }
 

@@ -48,8 +48,7 @@ public enum ProfileCatalog {
         "glm-5.1-w4a8-pd-nextn": PackageResources.glm_5_1_w4a8_pd_nextn_yaml,
         "glm-5.1-w4a8-pd-pipeline": PackageResources.glm_5_1_w4a8_pd_pipeline_yaml,
         "glm-5.1-w4a8-1p1d-32p-pipeline": PackageResources.glm_5_1_w4a8_1p1d_32p_pipeline_yaml,
-        "glm-5.1-w4a8-1p1d-32p-data-parallel": PackageResources
-            .glm_5_1_w4a8_1p1d_32p_data_parallel_yaml,
+        "glm-5.1-w4a8-1p1d-32p-data-parallel": PackageResources.glm_5_1_w4a8_1p1d_32p_data_parallel_yaml,
     ]
 
     /// The published profiles, in the order of `names`.

@@ -57,8 +57,7 @@ extension YAMLReader {
 
     private func readPublication() -> Publication? {
         let names = ["heading", "deploy_mode"]
-        let fields = fields(
-            names + ["category", "dataset", "tpot", "configuration", "date", "ttft"])
+        let fields = fields(names + ["category", "dataset", "tpot", "configuration", "date", "ttft"])
         let texts = names.compactMap { fields?.required($0)?.string() }
         guard texts.count == names.count else { return nil }
         for field in [fields?["tpot"], fields?["ttft"]] {
@@ -163,8 +162,7 @@ extension YAMLReader {
     }
 
     private func readStore() -> StoreProfile? {
-        guard let fields = fields(["port", "process", "command"]),
-            let port = fields.required("port")?.port()
+        guard let fields = fields(["port", "process", "command"]), let port = fields.required("port")?.port()
         else { return nil }
         let names = StoreProfile.Process.allCases.map(\.rawValue)
         let process = fields["process"].map { $0.choice(of: names) } ?? names[0]
@@ -191,18 +189,14 @@ extension YAMLReader {
     }
 
     private func readBenchmark() -> BenchmarkProfile? {
-        guard let fields = fields(["command", "arguments"]),
-            let command = fields.required("command")?.readCommand()
+        guard let fields = fields(["command", "arguments"]), let command = fields.required("command")?.readCommand()
         else { return nil }
-        return BenchmarkProfile(
-            command: command, arguments: fields["arguments"]?.readArguments() ?? [])
+        return BenchmarkProfile(command: command, arguments: fields["arguments"]?.readArguments() ?? [])
     }
 
     private func readDeviations() -> [Deviation] {
         (entries(of: "deviations by their place") ?? []).compactMap { text, value in
-            guard let place = Deviation.Place(scalar: text), place.kind != .command,
-                place.role != .store
-            else {
+            guard let place = Deviation.Place(scalar: text), place.kind != .command, place.role != .store else {
                 value.report("expected a place such as \"prefill argument --host\"")
                 return nil
             }
@@ -254,15 +248,13 @@ extension YAMLReader {
     private func readArguments() -> [Argument] {
         (entries(of: "arguments by their flag") ?? []).compactMap { flag, value in
             if !flag.hasPrefix("-") || flag.utf8.contains(where: " =".utf8.contains) {
-                let shown = flag.split(separator: " ").map(String.init).masked.joined(
-                    separator: " ")
+                let shown = flag.split(separator: " ").map(String.init).masked.joined(separator: " ")
                 value.report("expected a flag such as --tp-size, found \"\(shown)\"")
                 return nil
             }
             if let stands = value.node.boolean {
                 if stands { return Argument(flag, []) }
-                value.report(
-                    "expected a value, or true for a flag without a value; null removes a flag")
+                value.report("expected a value, or true for a flag without a value; null removes a flag")
                 return nil
             }
             guard case .list = value.node.content else {

@@ -64,8 +64,7 @@ struct ProfileResolution {
             base.report("unknown profile \"\(name)\"\(nearest)")
             return nil
         }
-        bases["\(name).yaml"] =
-            chain.first.flatMap { bases["\($0).yaml"] } ?? (name, base.node.location)
+        bases["\(name).yaml"] = chain.first.flatMap { bases["\($0).yaml"] } ?? (name, base.node.location)
         let resolved = resolve(text, file: "\(name).yaml", chain: chain + [name])
         return resolved.map { node in
             let inherited = (node.members ?? []).filter { !Self.ownFields.contains($0.name) }
@@ -86,8 +85,7 @@ struct ProfileResolution {
                     removals[path] = change.location
                 } else if !isForeign {
                     let nearest = suggestion(for: change.name, in: members.map(\.name))
-                    let message =
-                        "null removes an inherited entry, but there is none with this name\(nearest)"
+                    let message = "null removes an inherited entry, but there is none with this name\(nearest)"
                     log.report(message, at: change.location, field: path)
                 }
                 continue
@@ -108,8 +106,7 @@ struct ProfileResolution {
     }
 
     private func place(
-        _ member: YAMLMember, after: YAMLNode?, at index: Int?, in members: inout [YAMLMember],
-        field: String
+        _ member: YAMLMember, after: YAMLNode?, at index: Int?, in members: inout [YAMLMember], field: String
     ) {
         guard let after else {
             if let index { members[index] = member } else { members.append(member) }

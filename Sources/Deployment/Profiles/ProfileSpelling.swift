@@ -33,8 +33,7 @@ extension YAMLReader {
         for member in node.members ?? [] {
             let value = child(member.name, member.value["value"] ?? member.value)
             // SGLang accepts the beginning of an argument's name.
-            if !member.name.hasPrefix("-") || !known.contains(where: { $0.hasPrefix(member.name) })
-            {
+            if !member.name.hasPrefix("-") || !known.contains(where: { $0.hasPrefix(member.name) }) {
                 value.check(member.name, at: member.location, known, severity)
             }
             value.checkText(KnownNames.current.values[member.name] ?? [], severity)
@@ -45,9 +44,7 @@ extension YAMLReader {
         if let text = node.scalarText { check(text, at: node.location, known, severity) }
     }
 
-    private func check(
-        _ name: String, at location: SourceLocation, _ known: [String], _ severity: Severity
-    ) {
+    private func check(_ name: String, at location: SourceLocation, _ known: [String], _ severity: Severity) {
         guard !known.contains(name), let nearest = KnownNames.nearest(to: name, in: known) else {
             return
         }

@@ -21,9 +21,7 @@ extension Profile {
         loading load: @escaping (String) -> String? = { ProfileCatalog.text(named: $0) },
         suspicions: DiagnosticLog? = nil, openValues: Severity = .warning
     ) throws(ConfigurationError) -> Profile {
-        try parse(
-            YAMLNode(parsing: text, file: file), loading: load, suspicions: suspicions,
-            openValues: openValues)
+        try parse(YAMLNode(parsing: text, file: file), loading: load, suspicions: suspicions, openValues: openValues)
     }
 
     /// Reads a profile that is a part of another document.
@@ -41,8 +39,7 @@ extension Profile {
         if suspicions != nil { YAMLReader(document, log: log).checkSpelling() }
         let profile = read(document, resolution)
         if let profile, suspicions != nil {
-            ProfileValidation(profile: profile, document: document, origins: resolution)
-                .checkOpenValues(as: openValues)
+            ProfileValidation(profile: profile, document: document, origins: resolution).checkOpenValues(as: openValues)
         }
         return try log.result(profile)
     }
@@ -81,9 +78,7 @@ extension Profile {
     }
 
     /// This profile as a fallback of `main`. It gets the entry of `main`, and those of its overrides that fit.
-    public func asFallback(of main: Profile, _ overrides: ProfileOverrides)
-        throws(ConfigurationError) -> Profile
-    {
+    public func asFallback(of main: Profile, _ overrides: ProfileOverrides) throws(ConfigurationError) -> Profile {
         let base = withEntry(of: main)
         return try base.applying(overrides.fitted(to: base)).withEntry(of: main)
     }
@@ -110,8 +105,7 @@ extension Profile {
                 && ProfileResolution.roleParts.contains(rest.first ?? "")
                 && roles.allSatisfy { role in
                     changes.contains {
-                        $0.path == ["roles", role.role.rawValue] + rest
-                            && $0.new?.text == change.new?.text
+                        $0.path == ["roles", role.role.rawValue] + rest && $0.new?.text == change.new?.text
                     }
                 }
             return isCommon ? TreeChange(path: rest, old: change.old, new: change.new) : change
@@ -173,8 +167,7 @@ public struct ProfileOverrides: Hashable, Sendable {
             + YAMLReader.roleNames.filter { own["roles"]?[$0] == nil }.map { ["roles", $0] }
         let workers = profile.role(.mixed) == nil ? ["--worker-urls"] : Self.disaggregationFlags
         let paths = absent + workers.map { ["router", "arguments", $0] }
-        var fitted = Self(
-            node: paths.filter { node[$0] != nil }.reduce(node) { $0.setting($1, to: nil) })
+        var fitted = Self(node: paths.filter { node[$0] != nil }.reduce(node) { $0.setting($1, to: nil) })
         fitted.isForeign = true
         return fitted
     }
@@ -206,9 +199,7 @@ public struct ProfileOverrides: Hashable, Sendable {
 
 extension YAMLNode {
     /// A map with only the given members, converted by `make`. Any other node becomes an empty map.
-    fileprivate func keeping(
-        _ names: [String], _ make: (_ name: String, _ value: YAMLNode) -> YAMLNode
-    ) -> YAMLNode {
+    fileprivate func keeping(_ names: [String], _ make: (_ name: String, _ value: YAMLNode) -> YAMLNode) -> YAMLNode {
         let kept = (members ?? []).filter { names.contains($0.name) }.map {
             YAMLMember($0.name, at: $0.location, make($0.name, $0.value))
         }

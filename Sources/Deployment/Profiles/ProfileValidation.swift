@@ -21,9 +21,7 @@ struct ProfileValidation {
         if log.diagnostics.isEmpty { checkCards() }
         checkPlaceholders()
         checkPorts()
-        if let router = profile.router,
-            router.arguments.number(["--port"]) ?? router.port != router.port
-        {
+        if let router = profile.router, router.arguments.number(["--port"]) ?? router.port != router.port {
             report(
                 ["router", "arguments", "--port"],
                 "expected {router_port}: the agent uses port \(router.port); set router.port instead"
@@ -39,24 +37,19 @@ struct ProfileValidation {
 
     /// Reports a finding at a field that the operator can change: the first of the involved fields that the operator
     /// wrote or removed. If there is none, reports it where the field was inherited.
-    func report(
-        _ path: [String], _ message: String, because causes: [[String]] = [],
-        as severity: Severity = .error
-    ) {
+    func report(_ path: [String], _ message: String, because causes: [[String]] = [], as severity: Severity = .error) {
         let place = deepestNode(on: path).location
         let isOwn = place.file == document.location.file
         for field in isOwn ? [path] : [path] + causes {
             guard let place = ownPlace(of: field) else { continue }
-            return log.report(
-                message, at: place, field: field.joined(separator: "."), as: severity)
+            return log.report(message, at: place, field: field.joined(separator: "."), as: severity)
         }
         let field = path.joined(separator: ".")
         guard let base = origins.bases[place.file] else {
             return log.report(message, at: place, field: field, as: severity)
         }
         log.report(
-            "\(message); inherited through \(base.name) (\(place))", at: base.location,
-            field: field, as: severity)
+            "\(message); inherited through \(base.name) (\(place))", at: base.location, field: field, as: severity)
     }
 
     private func deepestNode(on path: [String]) -> YAMLNode {
@@ -90,8 +83,7 @@ struct ProfileValidation {
 
         for role in profile.roles where role.role != .prefill && role.ports.bootstrap != nil {
             report(
-                ["roles", role.role.rawValue, "ports", "bootstrap"],
-                "expected no bootstrap port: only prefill has one")
+                ["roles", role.role.rawValue, "ports", "bootstrap"], "expected no bootstrap port: only prefill has one")
         }
         if let prefill = profile.role(.prefill), prefill.ports.bootstrap == nil {
             report(["roles", "prefill", "ports"], "expected the field \"bootstrap\"")
@@ -142,17 +134,14 @@ struct ProfileValidation {
         _ roles: [RoleProfile]
     ) {
         for variable in environment {
-            check(
-                variable.value, at: part + ["environment", variable.name],
-                known + [NamedValue.inherited], roles)
+            check(variable.value, at: part + ["environment", variable.name], known + [NamedValue.inherited], roles)
         }
         for argument in arguments {
             check(argument.text, at: part + ["arguments", argument.flag], known, roles)
         }
     }
 
-    private func check(_ text: String, at path: [String], _ known: [String], _ roles: [RoleProfile])
-    {
+    private func check(_ text: String, at path: [String], _ known: [String], _ roles: [RoleProfile]) {
         for name in Template(text).placeholders where profile.paths[name] == nil {
             if name == NamedValue.inherited, !known.contains(name) {
                 report(path, Self.misplacedInherited)

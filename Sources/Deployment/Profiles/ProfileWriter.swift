@@ -116,8 +116,7 @@ extension Array: Writable where Element: Writable {
         guard let entries = self as? [any Entry] else {
             return YAMLNode(.list(map { $0.node }), at: nowhere)
         }
-        return YAMLNode(
-            .map(entries.map { YAMLMember($0.name, at: nowhere, $0.node) }), at: nowhere)
+        return YAMLNode(.map(entries.map { YAMLMember($0.name, at: nowhere, $0.node) }), at: nowhere)
     }
 }
 

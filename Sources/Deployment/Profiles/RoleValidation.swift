@@ -25,7 +25,10 @@ struct RoleValidation {
         if let port = arguments.number(["--port"]), port != role.ports.http {
             whole.report(
                 path("--port"),
-                "expected {http_port}: the agent and the router use port \(role.ports.http); set \(field("ports", "http").joined(separator: ".")) instead",
+                """
+                expected {http_port}: the agent and the router use port \(role.ports.http); \
+                set \(field("ports", "http").joined(separator: ".")) instead
+                """,
                 because: [["arguments", "--port"], field("ports", "http")])
         }
         if let served = arguments.value(["--served-model-name"]), served.contains(":") {
@@ -36,8 +39,7 @@ struct RoleValidation {
     /// Every rank uses one device. Data-parallel replicas have their own ranks, unless DP attention makes them share
     /// the tensor-parallel ranks.
     private func checkShape() {
-        guard let tensor = size(Flag.tensor), let pipeline = size(Flag.pipeline),
-            let data = size(Flag.data)
+        guard let tensor = size(Flag.tensor), let pipeline = size(Flag.pipeline), let data = size(Flag.data)
         else { return }
         let devices = role.devices.devices(ofGroup: 0).count
         let replicas = arguments.usesDPAttention ? 1 : data
@@ -79,8 +81,7 @@ struct RoleValidation {
         if data > 1, role.nodes > 1, !arguments.usesDPAttention {
             whole.report(
                 path(of: Flag.data),
-                "expected --enable-dp-attention too: \(data) data parallel ranks over "
-                    + "\(role.nodes) nodes need it",
+                "expected --enable-dp-attention too: \(data) data parallel ranks over " + "\(role.nodes) nodes need it",
                 because: [path("--enable-dp-attention"), field("nodes")])
         }
         let divisor = (arguments.usesDPAttention ? data : 1) * context
@@ -91,9 +92,7 @@ struct RoleValidation {
                 because: [Flag.data, Flag.context].map { path(of: $0) })
         }
         if context > 1, role.role == .decode {
-            whole.report(
-                path(of: Flag.context), "SGLang 0.5.12 refuses context parallelism in decode",
-                as: .warning)
+            whole.report(path(of: Flag.context), "SGLang 0.5.12 refuses context parallelism in decode", as: .warning)
         }
         if pipeline > 1, arguments.named(["--speculative-algorithm"]) != nil {
             whole.report(
@@ -102,9 +101,7 @@ struct RoleValidation {
                 because: [path(of: Flag.pipeline)], as: .warning)
         }
         if let dense = arguments.number(Flag.moeDense), dense != 1 {
-            whole.report(
-                path(of: Flag.moeDense), "SGLang 0.5.12 accepts only 1, found \(dense)",
-                as: .warning)
+            whole.report(path(of: Flag.moeDense), "SGLang 0.5.12 accepts only 1, found \(dense)", as: .warning)
         }
     }
 
@@ -115,8 +112,7 @@ struct RoleValidation {
         let what = expected.map { "expected --disaggregation-mode \($0)" }
         whole.report(
             path("--disaggregation-mode"),
-            (what ?? "expected no --disaggregation-mode in a mixed role")
-                + (mode.map { ", found \($0)" } ?? ""))
+            (what ?? "expected no --disaggregation-mode in a mixed role") + (mode.map { ", found \($0)" } ?? ""))
     }
 
     /// Memfabric transfers the KV cache between prefill and decode. Its ranks find each other through a store on a
@@ -144,9 +140,7 @@ struct RoleValidation {
     /// A parallel size, 1 by default. If the value is invalid, reports an error and returns nil.
     private func size(_ names: [String]) -> Int? {
         guard let argument = arguments.named(names) else { return 1 }
-        if argument.values.count == 1, let size = Int(argument.values[0]),
-            (1...65536).contains(size)
-        {
+        if argument.values.count == 1, let size = Int(argument.values[0]), (1...65536).contains(size) {
             return size
         }
         whole.report(path(argument.flag), "expected an integer from 1 to 65536")

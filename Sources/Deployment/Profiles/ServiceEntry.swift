@@ -34,8 +34,7 @@ extension Profile {
             guard let index = roles.firstIndex(where: { $0.role == shape.role }) else { continue }
             profile.roles[index].ports.http = profile.freePort(from: port)
         }
-        return router.metricsPort == port
-            ? profile.withMetrics(on: profile.freePort(from: port)) : profile
+        return router.metricsPort == port ? profile.withMetrics(on: profile.freePort(from: port)) : profile
     }
 
     /// This profile with the metrics of its routers on that port. sgl-router has no such port.
@@ -97,10 +96,7 @@ extension Profile {
 
     /// The first port from `first` on that no engine and no router uses.
     public func freePort(from first: Int) -> Int {
-        let taken =
-            groupShapes.flatMap { $0.claims(ofMaster: true) } + routerClaims
-            + ProfileValidation.agentClaims
-        return (first...65535).first { port in !taken.contains { $0.ports.contains(port) } }
-            ?? first
+        let taken = groupShapes.flatMap { $0.claims(ofMaster: true) } + routerClaims + ProfileValidation.agentClaims
+        return (first...65535).first { port in !taken.contains { $0.ports.contains(port) } } ?? first
     }
 }

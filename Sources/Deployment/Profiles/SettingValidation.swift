@@ -15,8 +15,7 @@ extension RoleValidation {
 
     /// A type counts if all recorded parsers that know the argument agree. The parallel sizes have their own check.
     private func checkNumbers(_ argument: Argument) {
-        guard !(Flag.tensor + Flag.pipeline + Flag.data + Flag.context).contains(argument.flag)
-        else { return }
+        guard !(Flag.tensor + Flag.pipeline + Flag.data + Flag.context).contains(argument.flag) else { return }
         for value in argument.values where Template(value).placeholders.isEmpty {
             // Python reads 1_000 as a number.
             let digits = value.filter { $0 != "_" }
@@ -37,8 +36,8 @@ extension RoleValidation {
         }
     }
 
-    /// Decode ends at its first request if the pages or the type of its cache differ from those of prefill. On an NPU
-    /// a page has 128 tokens by default. The default type depends on the model, so it proves nothing.
+    /// Decode ends at its first request if the pages or the type of its cache differ from those of prefill. On an NPU a
+    /// page has 128 tokens by default. The default type depends on the model, so it proves nothing.
     private func checkCaches(against prefill: [Argument]) {
         let page = arguments.value(["--device"]) == "npu" ? "128" : "auto"
         for (flag, standard) in [("--page-size", page), ("--kv-cache-dtype", "auto")] {
@@ -54,8 +53,9 @@ extension RoleValidation {
         }
     }
 
-    /// In its low-latency mode, DeepEP has a buffer for a fixed number of tokens of each rank. The capture of the graphs
-    /// tries the largest graph, so that fails at every start. A larger batch fails only if so many requests come.
+    /// In its low-latency mode, DeepEP has a buffer for a fixed number of tokens of each rank. The capture of the
+    /// graphs tries the largest graph, so that fails at every start. A larger batch fails only if so many requests
+    /// come.
     private func checkDispatchLimit() {
         let name = "SGLANG_DEEPEP_NUM_MAX_DISPATCH_TOKENS_PER_RANK"
         func number(_ flags: [String]) -> Int? {
@@ -78,14 +78,12 @@ extension RoleValidation {
         }
         let captured = isEager ? nil : number(graphs).map { min($0, running ?? $0) }
         for (batch, severity) in [(captured, Severity.error), (running, .warning)] {
-            guard let batch, case let tokens = (batch * drafts + ranks - 1) / ranks, tokens > limit
-            else { continue }
+            guard let batch, case let tokens = (batch * drafts + ranks - 1) / ranks, tokens > limit else { continue }
             return whole.report(
                 (role.environment[name] == nil ? [] : field()) + ["environment", name],
                 "expected \(name) of at least \(tokens), found \(limit): a batch of \(role.role.rawValue) has "
                     + "\(batch) requests x \(drafts) tokens on \(ranks) of its ranks",
-                because: (graphs + ["--max-running-requests", "--speculative-num-draft-tokens"])
-                    .map(place),
+                because: (graphs + ["--max-running-requests", "--speculative-num-draft-tokens"]).map(place),
                 as: severity)
         }
     }

@@ -21,15 +21,12 @@ extension YAMLNode {
     subscript(path: [String]) -> YAMLNode? { path.reduce(self) { $0?[$1] } }
 
     /// This map with another value at a path. Missing maps are created. Nil removes the value.
-    public func setting(
-        _ path: [String], to value: YAMLNode?, at place: SourceLocation? = nil
-    ) -> YAMLNode {
+    public func setting(_ path: [String], to value: YAMLNode?, at place: SourceLocation? = nil) -> YAMLNode {
         guard let name = path.first, var members else { return self }
         let index = members.firstIndex { $0.name == name }
         let place = place ?? index.map { members[$0].location } ?? location
         let inner = self[name] ?? YAMLNode(.map([]), at: place)
-        let new =
-            path.count == 1 ? value : inner.setting(Array(path.dropFirst()), to: value, at: place)
+        let new = path.count == 1 ? value : inner.setting(Array(path.dropFirst()), to: value, at: place)
         members.replaceSubrange(
             index.map { $0..<$0 + 1 } ?? members.count..<members.count,
             with: new.map { [YAMLMember(name, at: place, $0)] } ?? [])
@@ -39,9 +36,7 @@ extension YAMLNode {
     /// The values that differ from those of `old`. Both trees must have their values ``nowhere``.
     public func changes(from old: YAMLNode) -> [TreeChange] { Self.changes(old, self, at: []) }
 
-    private static func changes(_ old: YAMLNode?, _ new: YAMLNode?, at path: [String])
-        -> [TreeChange]
-    {
+    private static func changes(_ old: YAMLNode?, _ new: YAMLNode?, at path: [String]) -> [TreeChange] {
         guard old != new else { return [] }
         guard [old, new].allSatisfy({ $0 == nil || $0?.members != nil }) else {
             return [TreeChange(path: path, old: old, new: new)]

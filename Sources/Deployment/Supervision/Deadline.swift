@@ -1,4 +1,5 @@
-// Every wait has a deadline and a next step. The switch lists all waits, so the author of a new one must decide how it ends.
+// Every wait has a deadline and a next step. The switch lists all waits, so the author of a new one must decide how it
+// ends.
 
 /// How a wait ends if what it waits for does not happen.
 public enum Deadline: Hashable, Sendable {
@@ -35,12 +36,10 @@ extension GroupWait {
         case .steadiness: .after(timing.returnHold, then: .proceed)
         case .router: .after(timing.obstacleLimit, then: .proceed)
         case .gateFinding: .after(timing.obstacleLimit, then: .replaceLaunch)
-        case .interruption, .spare, .unplaced, .store(_, isStopped: true),
-            .lostLaunch(_, _, .startOrder):
+        case .interruption, .spare, .unplaced, .store(_, isStopped: true), .lostLaunch(_, _, .startOrder):
             .needsOperator
         case .lostLaunch: .after(Self.adoptionLimit, then: .proceed)
-        case .staleReport, .examination, .admission, .store, .storeSharer, .role, .turn, .service,
-            .lent:
+        case .staleReport, .examination, .admission, .store, .storeSharer, .role, .turn, .service, .lent:
             .inherited
         }
     }

@@ -14,21 +14,16 @@ extension GroupMachine {
     /// `suspectedSince`. Otherwise a new leader could end a serving engine because a node had been unreachable for
     /// hours before. The same could happen when the agent of rank 0 returns. If that agent does not report that the
     /// engine serves, the leader probes the engine itself.
-    mutating func decideAbsent(
-        _ view: GroupView, _ absent: [RankView], at now: Instant
-    ) -> GroupDecision {
+    mutating func decideAbsent(_ view: GroupView, _ absent: [RankView], at now: Instant) -> GroupDecision {
         let master = view.ranks.first
         let nodes = absent.map(\.node)
         var answers = GroupDecision(.degraded, .agentsAbsent(nodes))
         answers.answers = .yes
         let silent = view.hasServed ? absent.first { $0.isHostSilent(at: now) } : nil
         doubtedSince = silent == nil ? nil : doubtedSince ?? now
-        if let master, master.absentSince == nil, let report = master.report, report.state == .ready
-        {
+        if let master, master.absentSince == nil, let report = master.report, report.state == .ready {
             suspectedSince = report.isHealthy ? nil : doubtedSince
-            if let silent,
-                let decision = decideDoubtful(view, silent, isHealthy: report.isHealthy, at: now)
-            {
+            if let silent, let decision = decideDoubtful(view, silent, isHealthy: report.isHealthy, at: now) {
                 return decision
             }
             guard let reason = report.reason else { return answers }
@@ -45,9 +40,7 @@ extension GroupMachine {
             return answers
         }
         let waits = absent.map {
-            view.hasServed
-                ? servingWait(for: $0, view, suspected)
-                : loadWait(for: $0, view, suspected, at: now)
+            view.hasServed ? servingWait(for: $0, view, suspected) : loadWait(for: $0, view, suspected, at: now)
         }
         guard let wait = waits.min(by: { $0.gate < $1.gate }) else { return answers }
         guard wait.gate <= now else {
@@ -58,13 +51,12 @@ extension GroupMachine {
             return decision
         }
         let reason = EndReason.nodeLost(
-            wait.rank.place, hostAnswers: wait.rank.hostAnswers(at: now),
-            stalledFor: wait.stalledFor)
+            wait.rank.place, hostAnswers: wait.rank.hostAnswers(at: now), stalledFor: wait.stalledFor)
         return end(EndCause(reason))
     }
 
-    /// Decides if a host is silent while rank 0 still counts as ready. Its last probe may be older than the loss, so the
-    /// leader probes too. Nil if the engine has answered since the loss.
+    /// Decides if a host is silent while rank 0 still counts as ready. Its last probe may be older than the loss, so
+    /// the leader probes too. Nil if the engine has answered since the loss.
     private mutating func decideDoubtful(
         _ view: GroupView, _ lost: RankView, isHealthy: Bool, at now: Instant
     ) -> GroupDecision? {
@@ -79,8 +71,7 @@ extension GroupMachine {
             return end(EndCause(.nodeLost(lost.place)))
         }
         if now < limit { decideAgain(at: limit) }
-        return waiting(
-            view, for: lost, hasProbeFailed || !isHealthy ? .engineSilent : .probing, at: now)
+        return waiting(view, for: lost, hasProbeFailed || !isHealthy ? .engineSilent : .probing, at: now)
     }
 
     /// Whether only agents are gone, and the engine accepts connections. A busy engine fails its probes too.
@@ -99,8 +90,7 @@ extension GroupMachine {
         if let limit, now < limit { decideAgain(at: limit) }
         let mayServe = mayBeBusy || !hasProbeFailed && limit.map { now < $0 } != false
         var decision = GroupDecision(
-            view.hasServed && !mayServe ? .down : .degraded, .nodeAbsent(lost.node, kind),
-            probesMaster: asks(at: now))
+            view.hasServed && !mayServe ? .down : .degraded, .nodeAbsent(lost.node, kind), probesMaster: asks(at: now))
         decision.answers = mayServe ? .unknown : .no
         return decision
     }
@@ -117,8 +107,8 @@ extension GroupMachine {
         var stalledFor: Duration?
     }
 
-    /// The waiting time for a generation that has served. A refused connection proves that rank 0 has ended. The result of a
-    /// running probe is awaited.
+    /// The waiting time for a generation that has served. A refused connection proves that rank 0 has ended. The result
+    /// of a running probe is awaited.
     private func servingWait(for lost: RankView, _ view: GroupView, _ suspected: Instant) -> Wait {
         let since = max(lost.absentSince ?? suspected, suspected)
         let silent = max(since, masterAnswered ?? since)
@@ -132,15 +122,13 @@ extension GroupMachine {
             case nil:
                 max(silent + patience(view), (masterAsked ?? suspected) + policy.probeLimit * 2)
             }
-        return Wait(
-            rank: lost, gate: gate, limit: gate,
-            kind: masterResult == nil ? .probing : .engineSilent)
+        return Wait(rank: lost, gate: gate, limit: gate, kind: masterResult == nil ? .probing : .engineSilent)
     }
 
     /// The waiting time for a generation that is still loading. A loading engine does not answer, so its silence means
     /// nothing. If the host reports that only the agent is gone, the group waits as if the agent were there: while the
-    /// reachable ranks make progress. If the host does not answer either, the limit is the one
-    /// for an unresponsive engine.
+    /// reachable ranks make progress. If the host does not answer either, the limit is the one for an unresponsive
+    /// engine.
     private mutating func loadWait(
         for lost: RankView, _ view: GroupView, _ suspected: Instant, at now: Instant
     ) -> Wait {
@@ -152,12 +140,10 @@ extension GroupMachine {
         let limit = max(movedAt ?? suspected, suspected) + patience
         let (gate, stalledFor) = (min(silent, limit), silent > limit ? patience : nil)
         guard lost.hostAnswers(at: now) else {
-            return Wait(
-                rank: lost, gate: gate, limit: gate, kind: .hostSilent, stalledFor: stalledFor)
+            return Wait(rank: lost, gate: gate, limit: gate, kind: .hostSilent, stalledFor: stalledFor)
         }
         decideAgain(at: now + RankView.hostAnswerLifetime)
-        return Wait(
-            rank: lost, gate: gate, limit: limit, kind: .loadProgress, stalledFor: stalledFor)
+        return Wait(rank: lost, gate: gate, limit: limit, kind: .loadProgress, stalledFor: stalledFor)
     }
 
     /// Whether to probe the engine now. The interval is short enough for two probes while an answer is valid. A probe
@@ -181,9 +167,7 @@ extension GroupMachine {
     /// The cause if this rank ended. An unreachable node counts as the cause only if that is possible: its host does
     /// not report that only the agent is gone, and it became unreachable recently. If the engine ran without it for
     /// longer, the node is not the cause.
-    func cause(of failed: RankView, in view: GroupView, absent: [RankView], at now: Instant)
-        -> EndCause
-    {
+    func cause(of failed: RankView, in view: GroupView, absent: [RankView], at now: Instant) -> EndCause {
         let limit = max(policy.unresponsiveAfter, patience(view)) + policy.probeLimit
         let suspect = absent.first { rank in
             guard let since = rank.absentSince, now - since <= limit else { return false }
@@ -199,7 +183,8 @@ extension GroupMachine {
 
 extension [RankView] {
     /// Whether a load of these ranks must show progress often. That is not so before any log shows a phase, because the
-    /// processes may run out of sight. Nor is it before all ranks load, and in the warm-up, when only the dies may work.
+    /// processes may run out of sight. Nor is it before all ranks load, and in the warm-up, when only the dies may
+    /// work.
     var showProgress: Bool {
         let master = first { $0.rank == .master }
         return contains { $0.report?.progress != nil }

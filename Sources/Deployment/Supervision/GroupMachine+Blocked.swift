@@ -6,14 +6,11 @@ import Base
 
 extension GroupMachine {
     /// The cause of the end if this rank does not answer. If any rank has blocked processes, that rank is the cause.
-    func cause(
-        ofHang stuck: RankView, in view: GroupView, absent: [RankView], at now: Instant
-    ) -> EndCause {
+    func cause(ofHang stuck: RankView, in view: GroupView, absent: [RankView], at now: Instant) -> EndCause {
         guard let blocked = view.ranks.blocked else {
             return cause(of: stuck, in: view, absent: absent, at: now)
         }
-        return EndCause(
-            .rankFailed(blocked.blockedProblem, silentRank: stuck.problem), logTail: blocked.logTail)
+        return EndCause(.rankFailed(blocked.blockedProblem, silentRank: stuck.problem), logTail: blocked.logTail)
     }
 
     /// Why a group is degraded if rank 0 reports a problem. Another rank may be the cause.

@@ -1,7 +1,7 @@
-// Judges one running generation: it loads, it serves, or it has failed. All ranks start and end together. If one
-// rank is lost, the generation ends on every node, and the next one starts on all of them. A lost node alone does not
-// end a generation at once. While the engine still answers, only the agent is gone, and an unnecessary restart would
-// cost half an hour.
+// Judges one running generation: it loads, it serves, or it has failed. All ranks start and end together. If one rank
+// is lost, the generation ends on every node, and the next one starts on all of them. A lost node alone does not end a
+// generation at once. While the engine still answers, only the agent is gone, and an unnecessary restart would cost
+// half an hour.
 
 public import Base
 import Diagnosis
@@ -75,9 +75,7 @@ public struct GroupMachine: Hashable, Sendable {
 
     public mutating func decide(_ view: GroupView, at now: Instant) -> GroupDecision {
         nextDeadline = nil
-        let isSilent =
-            view.isPartnerSilent
-            || view.ranks.contains { $0.absentSince != nil && $0.isHostSilent(at: now) }
+        let isSilent = view.isPartnerSilent || view.ranks.contains { $0.absentSince != nil && $0.isHostSilent(at: now) }
         // A new leader may follow a cut of the network that it has not seen.
         let isInherited = view.hasServed && view.load != nil
         if isSilent || wasSilent ?? isInherited { silentUntil = now }
@@ -88,7 +86,8 @@ public struct GroupMachine: Hashable, Sendable {
         if let silentUntil { decideAgain(at: silentUntil + wait) }
         var decision = decideByReports(view, at: now)
         failingSince = view.health.finding == nil ? nil : failingSince ?? now
-        // The nodes read their logs and save the stacks when they hear of a finding, and the end would be too late for that.
+        // The nodes read their logs and save the stacks when they hear of a finding, and the end would be too late for
+        // that.
         let isTold = now - (failingSince ?? now) >= min(.seconds(10), policy.unresponsiveAfter)
         if decision.end == nil, isTold, let finding = view.health.finding,
             var place = view.ranks.first?.place,
@@ -142,18 +141,14 @@ public struct GroupMachine: Hashable, Sendable {
         return decideServing(view, master, at: now)
     }
 
-    /// Whether to wait for a rank that has failed its probes for `unresponsiveAfter`. A late probe proves nothing, because
-    /// that of a busy engine is late too.
-    private mutating func mayAnswerAgain(_ stuck: RankView, in view: GroupView, at now: Instant)
-        -> Bool
-    {
+    /// Whether to wait for a rank that has failed its probes for `unresponsiveAfter`. A late probe proves nothing,
+    /// because that of a busy engine is late too.
+    private mutating func mayAnswerAgain(_ stuck: RankView, in view: GroupView, at now: Instant) -> Bool {
         guard let report = stuck.report, let probe = report.reason?.failedProbe else {
             return false
         }
         if silentUntil != nil { return true }
-        guard view.hasServed, report.shard.group.role?.isEngine == true, probe.isLate,
-            view.ranks.blocked == nil
-        else {
+        guard view.hasServed, report.shard.group.role?.isEngine == true, probe.isLate, view.ranks.blocked == nil else {
             return false
         }
         let wait = policy.timing.patienceWithoutProof(forLoad: view.load) - policy.unresponsiveAfter
@@ -169,9 +164,7 @@ public struct GroupMachine: Hashable, Sendable {
         // A restarted agent may have found an engine that already serves.
         starting.answers = master?.isUnasked == true ? .unknown : .no
         if let obstructed = decideObstructed(view, at: now) { return obstructed }
-        guard master?.state == .loading, master?.reason != .deploymentUnknown,
-            let stuck = view.ranks.laggard
-        else {
+        guard master?.state == .loading, master?.reason != .deploymentUnknown, let stuck = view.ranks.laggard else {
             movedAt = nil
             return starting
         }
@@ -216,7 +209,8 @@ public struct GroupMachine: Hashable, Sendable {
         return decision
     }
 
-    /// How long these ranks may make no progress. The longer time outlasts SGLang's own limit for a warm-up, 30 minutes.
+    /// How long these ranks may make no progress. The longer time outlasts SGLang's own limit for a warm-up, 30
+    /// minutes.
     func stallLimit(of ranks: [RankView]) -> Duration {
         policy.loadStall * (ranks.showProgress ? 1 : 5)
     }
@@ -238,9 +232,7 @@ public struct GroupMachine: Hashable, Sendable {
         return now
     }
 
-    private mutating func decideServing(_ view: GroupView, _ master: RankView, at now: Instant)
-        -> GroupDecision
-    {
+    private mutating func decideServing(_ view: GroupView, _ master: RankView, at now: Instant) -> GroupDecision {
         if let failing = decideByTests(view) { return failing }
         let since = servingSince ?? now
         servingSince = since
@@ -254,9 +246,7 @@ public struct GroupMachine: Hashable, Sendable {
 
     /// Decides after a rank has ended. Waits a moment for other ranks, because their reports may arrive in another
     /// order than their ends.
-    private mutating func decideFailed(
-        _ view: GroupView, absent: [RankView], at now: Instant
-    ) -> GroupDecision {
+    private mutating func decideFailed(_ view: GroupView, absent: [RankView], at now: Instant) -> GroupDecision {
         let since = firstFailureSeen ?? now
         firstFailureSeen = since
         let collected = since + policy.collectWindow

@@ -122,7 +122,8 @@ public enum GroupCondition: String, Codable, Hashable, Sendable, CaseIterable {
     case ready
     /// A part of the group is unreachable, answers badly or makes no loading progress.
     case degraded
-    /// The group has served, but a node is unreachable and the engine does not answer. The generation has not ended yet.
+    /// The group has served, but a node is unreachable and the engine does not answer. The generation has not ended
+    /// yet.
     case down
     case stopping
     /// The group waits before the next launch after a failure.

@@ -43,8 +43,7 @@ public struct StartRecord: Codable, Hashable, Sendable {
     /// Nil while the group loads.
     public var end: End?
 
-    public init(_ shard: ShardID, launchedAt: WallTime, phases: [PhaseStart] = [], end: End? = nil)
-    {
+    public init(_ shard: ShardID, launchedAt: WallTime, phases: [PhaseStart] = [], end: End? = nil) {
         self.shard = shard
         self.launchedAt = launchedAt
         self.phases = phases
@@ -62,9 +61,7 @@ public struct CachedWeights: Codable, Hashable, Sendable {
     /// Why the weights cannot be read.
     public var error: String?
 
-    public init(
-        totalBytes: Int = 0, cachedBytes: Int? = nil, roomBytes: Int = 0, error: String? = nil
-    ) {
+    public init(totalBytes: Int = 0, cachedBytes: Int? = nil, roomBytes: Int = 0, error: String? = nil) {
         self.totalBytes = totalBytes
         self.cachedBytes = cachedBytes
         self.roomBytes = roomBytes

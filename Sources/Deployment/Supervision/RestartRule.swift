@@ -1,6 +1,6 @@
-// Whether a group starts again after a failure, and where. A revision that has served is never given up: its group restarts,
-// and then tries other nodes. With a revision that has never served, a start that is known to fail is not made, because
-// a load takes minutes.
+// Whether a group starts again after a failure, and where. A revision that has served is never given up: its group
+// restarts, and then tries other nodes. With a revision that has never served, a start that is known to fail is not
+// made, because a load takes minutes.
 
 public import Base
 import Diagnosis
@@ -97,7 +97,8 @@ public struct FailureSeries: Codable, Hashable, Sendable {
         if isEngine { remember(failure) }
     }
 
-    /// The group cannot work, and one of these nodes may be the reason. No launch of its own has failed, so `count` stays.
+    /// The group cannot work, and one of these nodes may be the reason. No launch of its own has failed, so `count`
+    /// stays.
     public mutating func suspect(_ nodes: [NodeID], at time: WallTime) {
         remember(Failure(among: nodes, at: time))
     }
@@ -137,10 +138,9 @@ public struct FailureSeries: Codable, Hashable, Sendable {
 
     // MARK: - The next start
 
-    /// The rule for the next start, which is planned on `nodes`. `suspects` are the nodes that groups avoid for failures.
-    public func rule(on nodes: [NodeID], suspects: [NodeID], budget: Int, mayGiveUp: Bool)
-        -> RestartRule
-    {
+    /// The rule for the next start, which is planned on `nodes`. `suspects` are the nodes that groups avoid for
+    /// failures.
+    public func rule(on nodes: [NodeID], suspects: [NodeID], budget: Int, mayGiveUp: Bool) -> RestartRule {
         guard mayGiveUp else {
             let suspect = failures.last?.nodes.first(where: suspects.contains)
             if let suspect, !nodes.contains(suspect) {
@@ -155,9 +155,7 @@ public struct FailureSeries: Codable, Hashable, Sendable {
             : .budgetUsed(failedStarts: failedStarts)
         guard let last = starts.last else { return byBudget }
         let isRepeated = starts.count(where: last.isSame) > 1
-        guard let node = last.faultyNode, suspects.contains(node),
-            isRepeated || last.outlook == .needsOtherNode
-        else {
+        guard let node = last.faultyNode, suspects.contains(node), isRepeated || last.outlook == .needsOtherNode else {
             return isRepeated ? .repeated : last.outlook == .mayHeal ? byBudget : .cannotHeal
         }
         if byBudget.givesUp { return byBudget }

@@ -72,8 +72,8 @@ public struct RouterMachine: Hashable, Sendable {
     private var gone = StaleWorkers.only([])
     /// No worker is added while the router has one of these, because they must not serve a request together.
     private var incompatible: Set<String> = []
-    /// The workers that get requests according to the last list, and the stale ones that could get them again. Nil before
-    /// the first list.
+    /// The workers that get requests according to the last list, and the stale ones that could get them again. Nil
+    /// before the first list.
     public private(set) var listedURLs: [String]?
     private var isCalling = false
     /// When each worker was last added. It appears in the list only later.
@@ -140,9 +140,7 @@ public struct RouterMachine: Hashable, Sendable {
 
     /// Chooses the next request. New requests come before repeated ones. So a removal that the router refuses or does
     /// not complete cannot delay the addition of a serving worker.
-    private mutating func next(
-        after listed: [RouterAnswer.Listed], at now: Instant
-    ) -> RouterCall? {
+    private mutating func next(after listed: [RouterAnswer.Listed], at now: Instant) -> RouterCall? {
         let stale = listed.filter { gone.contains($0.url) }
         let known = Set(listed.map(\.url))
         let present = Set(known.map(StaleWorkers.worker))
@@ -153,8 +151,7 @@ public struct RouterMachine: Hashable, Sendable {
         }
         // An addition that the router has accepted cannot be taken back.
         if incompatible.isDisjoint(with: (listedURLs ?? []) + added.keys),
-            let missing = serving.first(where: { !present.contains($0.url) && added[$0.url] == nil }
-            )
+            let missing = serving.first(where: { !present.contains($0.url) && added[$0.url] == nil })
         {
             added[missing.url] = now
             return call(.add(missing))

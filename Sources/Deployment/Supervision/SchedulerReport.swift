@@ -17,8 +17,7 @@ public struct SchedulerReport: Hashable, Sendable {
     public let blocked: BlockedProcesses?
 
     public init(
-        expected: Int, running: Int, ended: [SchedulerID], endedAt: EndTime?,
-        blocked: BlockedProcesses? = nil
+        expected: Int, running: Int, ended: [SchedulerID], endedAt: EndTime?, blocked: BlockedProcesses? = nil
     ) {
         self.expected = expected
         self.running = running

@@ -142,9 +142,7 @@ public struct ShardMachine: Hashable, Sendable {
         askedAt = askedAt + pause
     }
 
-    public mutating func step(
-        _ input: ShardInput, at now: Instant, wall: WallTime, into actions: inout [ShardAction]
-    ) {
+    public mutating func step(_ input: ShardInput, at now: Instant, wall: WallTime, into actions: inout [ShardAction]) {
         let before = report
         handle(input, at: now, into: &actions)
         if report.state != before.state { report.since = wall }
@@ -152,9 +150,7 @@ public struct ShardMachine: Hashable, Sendable {
         if report != before, input != .worked { actions.append(.changed) }
     }
 
-    private mutating func handle(
-        _ input: ShardInput, at now: Instant, into actions: inout [ShardAction]
-    ) {
+    private mutating func handle(_ input: ShardInput, at now: Instant, into actions: inout [ShardAction]) {
         switch input {
         case .begin:
             if report.state == .waiting, !isEnding { actions.append(.prepare) }
@@ -205,8 +201,7 @@ public struct ShardMachine: Hashable, Sendable {
 
     /// Records the end of the shard. Later information about the end is ignored.
     private mutating func gone(
-        _ state: ShardState, _ reason: ShardReason?, at endedAt: EndTime?,
-        logTail: [String] = []
+        _ state: ShardState, _ reason: ShardReason?, at endedAt: EndTime?, logTail: [String] = []
     ) {
         guard !isGone else { return }
         report.state = state
@@ -223,9 +218,7 @@ public struct ShardMachine: Hashable, Sendable {
         report.blocked = seen.blocked
         // SGLang does not restart a scheduler. During loading, the kernel often kills one for lack of memory.
         guard !seen.ended.isEmpty else { return }
-        lose(
-            .schedulersLost(seen.ended, running: seen.running, expected: seen.expected),
-            at: seen.endedAt)
+        lose(.schedulersLost(seen.ended, running: seen.running, expected: seen.expected), at: seen.endedAt)
     }
 
     /// Records a permanent loss. The engine is not probed any more.
@@ -269,9 +262,7 @@ public struct ShardMachine: Hashable, Sendable {
         }
     }
 
-    private mutating func probe(
-        _ kind: ProbeKind, at now: Instant, into actions: inout [ShardAction]
-    ) {
+    private mutating func probe(_ kind: ProbeKind, at now: Instant, into actions: inout [ShardAction]) {
         guard !isProbing else { return }
         isProbing = true
         askedAt = now

@@ -40,7 +40,8 @@ public enum ShardReason: Codable, Hashable, Sendable {
     /// The shim was told to stop, but not by this agent.
     case stoppedByOther(ExitStatus)
 
-    /// Whether an engine that should answer fails its probes. After a restart of its agent, only its log says that it should.
+    /// Whether an engine that should answer fails its probes. After a restart of its agent, only its log says that it
+    /// should.
     public var failsProbes: Bool { failedProbe != nil }
 
     var failedProbe: ProbeResult? {

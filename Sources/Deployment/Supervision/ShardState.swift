@@ -114,8 +114,8 @@ public struct ShardReport: Hashable, Sendable {
     public var endedAt: EndTime?
     /// The loading progress. Nil if the shard is not loading or its log shows no progress.
     public var progress: LoadingProgress?
-    /// Increases while the processes of a loading shard read, touch new memory or compile. Later it increases while they tokenize,
-    /// compile or write files.
+    /// Increases while the processes of a loading shard read, touch new memory or compile. Later it increases while
+    /// they tokenize, compile or write files.
     public var work = 0
     /// The cluster that launched the shard, if it is a former cluster whose engines were not adopted.
     public var formerCluster: ClusterNumber?

@@ -20,8 +20,7 @@
 
     public init() {}
 
-    @inlinable public subscript<Value>(dynamicMember field: WritableKeyPath<Timing, Value>) -> Value
-    {
+    @inlinable public subscript<Value>(dynamicMember field: WritableKeyPath<Timing, Value>) -> Value {
         get { timing[keyPath: field] }
         set { timing[keyPath: field] = newValue }
     }

@@ -1,5 +1,5 @@
-// The one rule for a bad node. Each failure gives points to the nodes that may have caused it. A group that must load anyway
-// takes the nodes with the fewest points. Nomad treats the nodes on which a task has failed in the same way.
+// The one rule for a bad node. Each failure gives points to the nodes that may have caused it. A group that must load
+// anyway takes the nodes with the fewest points. Nomad treats the nodes on which a task has failed in the same way.
 
 public import Base
 import Diagnosis
@@ -20,9 +20,7 @@ public struct Suspicion: Sendable {
         var shares: [NodeID: [Int]] = [:]
         for failure in failures {
             let nodes = nodes(of: failure)
-            let isProof =
-                failure.isStart && failure.outlook == .needsOtherNode
-                && nodes.first == failure.faultyNode
+            let isProof = failure.isStart && failure.outlook == .needsOtherNode && nodes.first == failure.faultyNode
             let share = nodes.count > 1 ? 1 : 2
             for node in nodes { shares[node, default: []].append(isProof ? Self.threshold : share) }
         }
@@ -32,7 +30,8 @@ public struct Suspicion: Sendable {
         }
     }
 
-    /// Orders the candidates. Failed starts whose logs contradict each other blame no node, but other nodes are worth a try.
+    /// Orders the candidates. Failed starts whose logs contradict each other blame no node, but other nodes are worth a
+    /// try.
     public func penalty(of node: NodeID) -> Int {
         let unexplained = failures.count {
             $0.isStart && $0.faultyNode != nil && $0.nodes.contains(node) && nodes(of: $0).isEmpty
@@ -41,7 +40,8 @@ public struct Suspicion: Sendable {
         return points[node, default: 0] + unexplained + explained * Self.threshold
     }
 
-    /// The suspect that explains most other failures too. Without it, nodes that always fail together would never be parted.
+    /// The suspect that explains most other failures too. Without it, nodes that always fail together would never be
+    /// parted.
     private func likeliestNode(of failure: Failure) -> NodeID? {
         nodes(of: failure).filter { points[$0, default: 0] >= Self.threshold }
             .max { points[$0, default: 0] < points[$1, default: 0] }
@@ -55,14 +55,16 @@ public struct Suspicion: Sendable {
         guard let named = failure.faultyNode else { return failure.possibleNodes ?? [] }
         let same = failures.filter(failure.isSame)
         if same.allSatisfy({ $0.faultyNode == named }) { return [named] }
-        // Several nodes show this error, so it belongs to none of them. A start may still fail for a node that logs nothing.
+        // Several nodes show this error, so it belongs to none of them. A start may still fail for a node that logs
+        // nothing.
         guard failure.isStart, same.allSatisfy({ $0.faultyNode != nil }) else { return [] }
         return failure.nodes.filter { node in
             same.allSatisfy { $0.nodes.contains(node) && $0.faultyNode != node }
         }
     }
 
-    /// How many engines have crashed under traffic like the last one of `series`. Nil if that does not point to a request.
+    /// How many engines have crashed under traffic like the last one of `series`. Nil if that does not point to a
+    /// request.
     public func crashes(likeLastOf series: FailureSeries) -> Int? {
         let crashes = failures.filter { !$0.isStart && !$0.isTest }
         guard let last = series.failures.last, crashes.contains(last) else { return nil }
@@ -79,8 +81,7 @@ extension EndCause {
         if diagnosis.outlook == .needsChange || isCrash && kind.isOfSoftware { return [] }
         if diagnosis.accuser != nil { return [diagnosis.node] }
         // Test requests name only a group. A rank that has waited for another one does not know which.
-        let namesNoNode =
-            kind.id == FailureKind.notServing.id || [.witness, .consequence].contains(kind.role)
+        let namesNoNode = kind.id == FailureKind.notServing.id || [.witness, .consequence].contains(kind.role)
         if namesNoNode, !isCrash { return nodes }
         if diagnosis.isOnSeveralNodes { return [] }
         return namesNoNode ? nodes : [diagnosis.node]

@@ -13,8 +13,8 @@ public struct Timing: Hashable, Sendable {
     public var stopGrace: Duration = .seconds(20)
     /// How long a generation that an order replaces may take to finish its requests.
     public var drainTimeout: Duration = .seconds(15 * 60)
-    /// The shortest time that a node must be unreachable before its group counts as broken, if there is no other evidence. A short
-    /// network problem or a restart of the agent must not restart the group.
+    /// The shortest time that a node must be unreachable before its group counts as broken, if there is no other
+    /// evidence. A short network problem or a restart of the agent must not restart the group.
     public var stableView: Duration = .seconds(15)
     /// How long test requests or probes may fail without interruption.
     public var unresponsiveAfter: Duration = .seconds(60)
@@ -28,8 +28,8 @@ public struct Timing: Hashable, Sendable {
     public var settleAfter: Duration = .seconds(300)
     /// How long a new leader waits for absent nodes that the plan needs. After this time it plans without them.
     public var planGrace: Duration = .seconds(30)
-    /// How long a node that was lost must be back before it gets a rank that the service can do without. A group
-    /// must serve as long after a failure before a rollout goes on.
+    /// How long a node that was lost must be back before it gets a rank that the service can do without. A group must
+    /// serve as long after a failure before a rollout goes on.
     public var returnHold: Duration = .seconds(60)
     /// How often to send a test request along each route. Nil turns this off.
     public var canaryInterval: Duration? = .seconds(10)
@@ -49,15 +49,18 @@ public struct Timing: Hashable, Sendable {
         max(stableView, (load ?? .zero) / 4)
     }
 
-    /// How long a group may give no token while it may still work. That is one load, and by default at least five minutes.
+    /// How long a group may give no token while it may still work. That is one load, and by default at least five
+    /// minutes.
     public func patienceWithoutProof(forLoad load: Duration?) -> Duration {
         max(unresponsiveAfter * 5, load ?? .zero)
     }
 
-    /// How long the processes of an ended generation may stay. Rank 0 and the other ranks get `stopGrace` one after the other.
+    /// How long the processes of an ended generation may stay. Rank 0 and the other ranks get `stopGrace` one after the
+    /// other.
     public var exitLimit: Duration { max(unresponsiveAfter, stopGrace * 2 + .seconds(20)) }
 
-    /// How long a node must be back. From the third loss in a series, each makes the time four times as long, up to 64 times.
+    /// How long a node must be back. From the third loss in a series, each makes the time four times as long, up to 64
+    /// times.
     public func returnHold(afterLosses losses: Int) -> Duration {
         returnHold * (1 << (2 * (min(max(losses, 2), 5) - 2)))
     }

@@ -47,9 +47,7 @@ public enum RehearsalProgram {
         }
     }
 
-    private static func runEngine(
-        _ loop: Loop, _ argv: [String], _ environment: [String: String]
-    ) throws -> Int32 {
+    private static func runEngine(_ loop: Loop, _ argv: [String], _ environment: [String: String]) throws -> Int32 {
         var exit: EngineInstance.Exit?
         var children: [(title: String, pid: Int32)] = []
         let engine = try EngineInstance(
@@ -142,8 +140,7 @@ enum LeftoverChild {
 
     static func spawn(_ words: [String], on loop: Loop) {
         let specification = ChildSpecification(
-            executable: "/proc/self/exe", arguments: ["rehearsal-engine"] + words,
-            isDetached: true)
+            executable: "/proc/self/exe", arguments: ["rehearsal-engine"] + words, isDetached: true)
         _ = try? ChildProcess(loop, specification) { _ in }
     }
 

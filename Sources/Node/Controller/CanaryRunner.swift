@@ -1,5 +1,5 @@
-// The leader's test requests. `Canary` plans them, and `CanaryAnalysis` judges them. This file collects their input. It needs no
-// deadline of its own, because the controller decides at least once in each report interval.
+// The leader's test requests. `Canary` plans them, and `CanaryAnalysis` judges them. This file collects their input. It
+// needs no deadline of its own, because the controller decides at least once in each report interval.
 
 import Base
 import ClusterState
@@ -57,9 +57,7 @@ struct CanaryRunner: Sendable {
 
     private func send(_ call: CanaryCall, _ cluster: ClusterKnowledge, _ steps: inout StepQueue) {
         guard let node = sender(of: call.route, cluster) else { return }
-        steps.act(
-            node == cluster.local
-                ? .callCanary(call) : .send(WireMessage.test(call).frame, to: node))
+        steps.act(node == cluster.local ? .callCanary(call) : .send(WireMessage.test(call).frame, to: node))
     }
 
     /// Nil if the instance is not tested: it does not serve yet, or its end is being decided for another reason.
@@ -84,9 +82,7 @@ struct CanaryRunner: Sendable {
         engine.answersUsers = metrics.contains { $0.shard.rank == .master && $0.hasNewOutput }
         let work = present.compactMap(\.report?.work)
         engine.processWork = work.count == group.ranks.count ? work.reduce(0, &+) : nil
-        if case .ejected(let finding) = instance.stage, let rank = finding.rank,
-            finding.route.last == instance.name
-        {
+        if case .ejected(let finding) = instance.stage, let rank = finding.rank, finding.route.last == instance.name {
             engine.failingRanks = [rank]
         }
         return engine

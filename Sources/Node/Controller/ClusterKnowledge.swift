@@ -115,8 +115,7 @@ struct ClusterKnowledge: NodePart, Sendable {
             return .refused(.noInventory(node, leader: local))
         }
         let answer = InventoryAnswer(
-            node: node, reportedAt: reported.time,
-            inventory: reported.document.tree["inventory"] ?? .null)
+            node: node, reportedAt: reported.time, inventory: reported.document.tree["inventory"] ?? .null)
         return .document(Document(answer))
     }
 }

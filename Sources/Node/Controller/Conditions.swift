@@ -57,19 +57,13 @@ struct Conditions: Sendable {
             summary.generation = state.record(of: name).generation
             let isTakingOver = GateRules(cluster: cluster).isTakingOver(gates[name])
             if case .waits(let obstacle, _) = wait.reason, obstacle.isOfGate, !isTakingOver {
-                let (since, limit) = (
-                    before.obstructedSince[name] ?? cluster.now, cluster.timing.obstacleLimit
-                )
+                let (since, limit) = (before.obstructedSince[name] ?? cluster.now, cluster.timing.obstacleLimit)
                 obstructedSince[name] = since
                 if cluster.now - since >= limit {
-                    (summary.reason, summary.needsOperator) = (
-                        .obstructed(obstacle, longerThan: limit), true
-                    )
+                    (summary.reason, summary.needsOperator) = (.obstructed(obstacle, longerThan: limit), true)
                 }
             }
-            if summary.needsOperator, !(before.current[name]?.needsOperator ?? false),
-                let reason = summary.reason
-            {
+            if summary.needsOperator, !(before.current[name]?.needsOperator ?? false), let reason = summary.reason {
                 steps.log(.error, "\(name) cannot be launched: it waits \(reason.text)")
             }
             current[name] = summary
@@ -77,8 +71,7 @@ struct Conditions: Sendable {
     }
 
     private func summary(
-        of instance: Instance, _ judgement: GroupDecision, _ gates: GateRunner,
-        _ cluster: ClusterKnowledge
+        of instance: Instance, _ judgement: GroupDecision, _ gates: GateRunner, _ cluster: ClusterKnowledge
     ) -> GroupSummary {
         var (condition, reason) = (judgement.condition, judgement.reason)
         // During a pause, a failed generation is not stopped.

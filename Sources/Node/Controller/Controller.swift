@@ -1,6 +1,5 @@
-// The controller runs on the leader and decides the next step. It observes, calls `reconcile`, and commits the
-// result, one transaction at a time. Nothing here acts on the world. Nodes act once the change is
-// committed.
+// The controller runs on the leader and decides the next step. It observes, calls `reconcile`, and commits the result,
+// one transaction at a time. Nothing here acts on the world. Nodes act once the change is committed.
 //
 // A controller lives as long as its node leads in one term. The next leader learns everything from reports. Data that
 // must survive a change of leader is in the replicated state.
@@ -76,8 +75,7 @@ struct Controller: Sendable {
         let decision = reconciler.reconcile(cluster.state, seen, at: cluster.wall)
         (instanceFacts, planWait) = (seen.instances, planWait(decision, seen))
         decisionDue = decision.dueIn.map { cluster.now + $0 }
-        gates.examine(
-            for: decision, cluster, conditions: conditions, steps: &steps, using: &generator)
+        gates.examine(for: decision, cluster, conditions: conditions, steps: &steps, using: &generator)
         conditions.update(cluster, decision, observer, gates, steps: &steps)
         failures.update(cluster)
         let record = service.step(cluster, conditions: conditions)
@@ -115,13 +113,8 @@ struct Controller: Sendable {
 
     private mutating func logNewSuspects(in next: ReplicatedState) {
         for taint in next.taints
-        where taint.isSuspicion
-            && !cluster.state.taints.contains(where: { $0.node == taint.node && $0.isSuspicion })
-        {
-            steps.log(
-                .warning,
-                "\(taint.node) is passed over where another node can run a rank: \(taint.cause.text)"
-            )
+        where taint.isSuspicion && !cluster.state.taints.contains(where: { $0.node == taint.node && $0.isSuspicion }) {
+            steps.log(.warning, "\(taint.node) is passed over where another node can run a rank: \(taint.cause.text)")
         }
     }
 
@@ -146,8 +139,7 @@ struct Controller: Sendable {
     var nextDeadline: Instant? {
         guard cluster.knowsWhatIsAgreed else { return nil }
         let next = earlier(publisher.nextDeadline, earlier(decisionDue, roster.nextDeadline))
-        return earlier(
-            next, earlier(service.nextDeadline, earlier(observer.nextDeadline, gates.nextDeadline)))
+        return earlier(next, earlier(service.nextDeadline, earlier(observer.nextDeadline, gates.nextDeadline)))
     }
 
     /// Everything that the next step depends on, except the time. Most inputs change none of it.
@@ -224,7 +216,6 @@ struct Controller: Sendable {
         current.view = view
         var seen = ReportReading(cluster: current).nodes
         seen.instances = instanceFacts
-        return OrderAdmission(
-            cluster: current, nodes: SchedulerInput(view.agreed.state, seen, at: view.wall))
+        return OrderAdmission(cluster: current, nodes: SchedulerInput(view.agreed.state, seen, at: view.wall))
     }
 }

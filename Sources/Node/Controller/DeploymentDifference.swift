@@ -57,9 +57,7 @@ struct DeploymentPreview: ClusterReader {
             groups: groups + ended.map { .init(group: $0, change: .ends) })
     }
 
-    private func difference(
-        of group: Assignment, to new: Deployment
-    ) -> DeploymentDifference.Group {
+    private func difference(of group: Assignment, to new: Deployment) -> DeploymentDifference.Group {
         let record = state.record(of: group.name)
         let current = state.current(of: group.name)
         let running = current?.assignment
@@ -67,16 +65,13 @@ struct DeploymentPreview: ClusterReader {
         // Both launches use the same generation, so that its dist-init port does not count as a difference.
         let generation = running == nil ? record.nextGeneration : record.generation
         let old = current.flatMap { state.deployment(ofRevision: $0.revision) }
-        let before =
-            running.flatMap { old?.specs(of: $0, generation, interface: configuration.interface) }
-            ?? []
+        let before = running.flatMap { old?.specs(of: $0, generation, interface: configuration.interface) } ?? []
         let after = new.specs(of: group, generation, interface: configuration.interface)
         let ranks = (0..<max(before.count, after.count)).map { rank in
             let old = rank < before.count ? before[rank] : nil
             let new = rank < after.count ? after[rank] : nil
             return DeploymentDifference.Rank(
-                rank: rank, node: new?.node, oldNode: old?.node,
-                difference: LaunchDifference(old, new))
+                rank: rank, node: new?.node, oldNode: old?.node, difference: LaunchDifference(old, new))
         }
         return .init(
             group: group.name, change: running == nil ? .starts : .restarts,
@@ -86,9 +81,7 @@ struct DeploymentPreview: ClusterReader {
 
 extension Deployment {
     /// The launch of every rank of a group, with the words of the engine program before the command.
-    fileprivate func specs(of group: Assignment, _ generation: Generation, interface: String)
-        -> [LaunchSpec]
-    {
+    fileprivate func specs(of group: Assignment, _ generation: Generation, interface: String) -> [LaunchSpec] {
         guard profile.hasCommand(for: group) else { return [] }
         return group.ranks.indices.map { rank in
             var spec = LaunchSpec.make(

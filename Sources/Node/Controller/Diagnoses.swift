@@ -18,16 +18,12 @@ struct Diagnoses: ClusterReader {
             let ahead = view.clockAhead(of: planned.node)
             let back = TimeSpan(earliest: -ahead.latest, latest: -ahead.earliest)
             return (cluster.findings[planned.node]?[shard] ?? []).map {
-                RankFinding(
-                    rank: shard.rank, node: planned.node, finding: $0,
-                    time: $0.time.shifted(by: back))
+                RankFinding(rank: shard.rank, node: planned.node, finding: $0, time: $0.time.shifted(by: back))
             }
         }
     }
 
-    private func diagnosis(
-        of instance: Instance, among isSelected: (RankFinding) -> Bool = { _ in true }
-    )
+    private func diagnosis(of instance: Instance, among isSelected: (RankFinding) -> Bool = { _ in true })
         -> FailureDiagnosis?
     {
         let ranks = instance.assignment.ranks
@@ -38,10 +34,9 @@ struct Diagnoses: ClusterReader {
             hasServed: instance.servesSince != nil)
     }
 
-    /// The cause of a hang that began at that time. Blocked processes come before any log line. A line counts only if it was
-    /// written since then, and if its kind can explain a hang: failed requests only follow from one.
-    private func diagnosis(of instance: Instance, hangingSince since: WallTime) -> FailureDiagnosis?
-    {
+    /// The cause of a hang that began at that time. Blocked processes come before any log line. A line counts only if
+    /// it was written since then, and if its kind can explain a hang: failed requests only follow from one.
+    private func diagnosis(of instance: Instance, hangingSince since: WallTime) -> FailureDiagnosis? {
         let limit = EndTime(since + .seconds(-10)).microsecondsSinceEpoch
         return diagnosis(of: instance) { $0.finding.kind == FailureKind.stopped.id }
             ?? diagnosis(of: instance) {

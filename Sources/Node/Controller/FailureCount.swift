@@ -1,4 +1,5 @@
-// The leader adds the failed requests of routers and engines to the agreed record, so the count survives their restarts.
+// The leader adds the failed requests of routers and engines to the agreed record, so the count survives their
+// restarts.
 
 import Base
 import ClusterState

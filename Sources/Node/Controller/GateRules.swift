@@ -55,9 +55,7 @@ struct GateRules: ClusterReader {
 
     /// The ports of serving groups that the ranks of this group will connect to: the transfer store and, for a decode
     /// group, the bootstrap server of every prefill group.
-    func servedPorts(neededBy group: Assignment, conditions: Conditions)
-        -> [DialTarget]
-    {
+    func servedPorts(neededBy group: Assignment, conditions: Conditions) -> [DialTarget] {
         (state.plan?.groups ?? []).flatMap { planned -> [DialTarget] in
             guard planned.name != group.name,
                 conditions[planned.name]?.condition == .ready,
@@ -65,8 +63,7 @@ struct GateRules: ClusterReader {
                 let node = other.ranks.first?.node
             else { return [] }
             // A store that will move does not listen at its new address yet.
-            let hasStore =
-                other.name == state.plan?.storeOwner && other == planned && state.sharesStore
+            let hasStore = other.name == state.plan?.storeOwner && other == planned && state.sharesStore
             let bootstrap = group.role == .decode ? other.bootstrap : nil
             return [hasStore ? group.store : nil, bootstrap].compactMap { $0 }
                 .map { DialTarget(node: node, endpoint: $0) }
@@ -90,14 +87,11 @@ extension Deployment {
             examinesHosts = engine.isSGLang || always && engine != .rehearsal
         }
         guard examinesHosts || engine.isSGLang && group.role != .store else { return nil }
-        return DoctorRound.Scope(
-            group: group.name, examinesHosts: examinesHosts, hasPreflight: policy.hasPreflight)
+        return DoctorRound.Scope(group: group.name, examinesHosts: examinesHosts, hasPreflight: policy.hasPreflight)
     }
 
     /// A finding if the group's command cannot be translated for the installed SGLang or router.
-    func unsupportedSettings(of group: Assignment, for software: InstalledSoftware?)
-        -> [GateFinding]
-    {
+    func unsupportedSettings(of group: Assignment, for software: InstalledSoftware?) -> [GateFinding] {
         do {
             if let role = profile.role(group.role) {
                 _ = try profile.translated(role, into: software?.dialect)

@@ -27,8 +27,7 @@ struct GateRunner: Sendable {
     func gate(of group: Assignment, _ cluster: ClusterKnowledge) -> Gate {
         let rules = GateRules(cluster: cluster)
         guard rules.scope(of: group) != nil else { return .unneeded }
-        guard let gate = gates[group.name], gate.subject == rules.subject(of: group),
-            let obstacles = gate.obstacles
+        guard let gate = gates[group.name], gate.subject == rules.subject(of: group), let obstacles = gate.obstacles
         else { return .pending }
         var found = Gate.Examination(obstacles: obstacles)
         found.risks = gate.findings?.filter { $0.effect == .risk } ?? []
@@ -58,9 +57,7 @@ struct GateRunner: Sendable {
         gates = gates.filter { name, _ in planned.contains { $0.name == name } }
         for group in planned {
             // A move that waits for consent may wait for days.
-            let isMoving =
-                decision.held?[group.name] != .interruption
-                && !cluster.state.newcomers(to: group).isEmpty
+            let isMoving = decision.held?[group.name] != .interruption && !cluster.state.newcomers(to: group).isEmpty
             examine(
                 group, expires: decision.waits[group.name]?.isLaunchNear ?? false || isMoving,
                 cluster,
@@ -87,11 +84,8 @@ struct GateRunner: Sendable {
         if gate.subject != subject { gate = LaunchGate(subject: subject) }
         let next = rules.nextExamination(of: gate, expires: expires)
         if gate.round == nil, let next, next <= cluster.now {
-            scope.served =
-                scope.examinesHosts
-                ? rules.servedPorts(neededBy: group, conditions: conditions) : []
-            gate.round = GateRound(
-                DoctorRound(group.nodes, scope, clocksAhead: cluster.view.clocksAhead))
+            scope.served = scope.examinesHosts ? rules.servedPorts(neededBy: group, conditions: conditions) : []
+            gate.round = GateRound(DoctorRound(group.nodes, scope, clocksAhead: cluster.view.clocksAhead))
             advance(&gate, cluster, steps: &steps, using: &generator)
         }
         gate.due = gate.round?.deadline ?? rules.nextExamination(of: gate, expires: expires)
@@ -111,9 +105,7 @@ struct GateRunner: Sendable {
     }
 
     /// Continues every examination whose stage is over.
-    mutating func step(
-        _ cluster: ClusterKnowledge, steps: inout StepQueue, using generator: inout SeededGenerator
-    ) {
+    mutating func step(_ cluster: ClusterKnowledge, steps: inout StepQueue, using generator: inout SeededGenerator) {
         for group in gates.keys.sorted() {
             guard var gate = gates[group], gate.round != nil else { continue }
             advance(&gate, cluster, steps: &steps, using: &generator)
@@ -147,8 +139,7 @@ struct GateRunner: Sendable {
         guard node != cluster.local else {
             return steps.act(.examine(.peer(cluster.local, request), question))
         }
-        let message = WireMessage.request(
-            request, .examine(question, after: cluster.view.agreed.index))
+        let message = WireMessage.request(request, .examine(question, after: cluster.view.agreed.index))
         steps.act(.send(message.frame, to: node))
     }
 
@@ -160,26 +151,19 @@ struct GateRunner: Sendable {
         var findings = examination.gate(accepting: rules.accepted)
         let harmless = cluster.state.record(of: group.name).harmlessErrors
         for (index, finding) in findings.enumerated()
-        where finding.effect == .blocks && harmless.contains(cluster.state.fingerprint(of: finding))
-        {
+        where finding.effect == .blocks && harmless.contains(cluster.state.fingerprint(of: finding)) {
             findings[index].effect = .risk
         }
-        findings =
-            findings.filter { $0.effect == .blocks } + findings.filter { $0.effect != .blocks }
+        findings = findings.filter { $0.effect == .blocks } + findings.filter { $0.effect != .blocks }
         if gate.subject.isRunning { findings.removeAll(where: cluster.state.isOfRunningEngine) }
         gate.sglang = group.nodes.compactMap { examination.software[$0]?.version }.first
         // If the nodes differ, the version with the strictest rule counts.
         let found = group.nodes.compactMap { examination.software[$0]?.memfabricVersion }.sorted()
             .map(TransferRule.init)
-        gate.transfer =
-            found.first(where: \.sharesStore) ?? found.first { $0.decodeRankLimit != nil }
-            ?? found.first
+        gate.transfer = found.first(where: \.sharesStore) ?? found.first { $0.decodeRankLimit != nil } ?? found.first
         let software = group.nodes.first.flatMap { examination.software[$0] }
-        findings =
-            (cluster.state.deployment?.unsupportedSettings(of: group, for: software) ?? [])
-            + findings
-        let waitOfOther =
-            gate.scripts == nil ? nil : waitForRunningScripts(beside: group.name, at: cluster.now)
+        findings = (cluster.state.deployment?.unsupportedSettings(of: group, for: software) ?? []) + findings
+        let waitOfOther = gate.scripts == nil ? nil : waitForRunningScripts(beside: group.name, at: cluster.now)
         let wait = examination.waitForScripts(accepting: rules.accepted) ?? waitOfOther
         gate.scripts = examination.scripts ?? (waitOfOther == nil ? nil : .ended)
         if let wait, !rules.skipsQuietTime {
@@ -199,18 +183,17 @@ struct GateRunner: Sendable {
         let others = gates.filter { name, gate in
             name != group && gate.scripts == .running && now - gate.foundAt < ScriptWatch.quietTime
         }
-        return others.sorted { $0.key < $1.key }.flatMap { $0.value.findings ?? [] }.first(
-            where: \.isWaitForScripts)
+        return others.sorted { $0.key < $1.key }.flatMap { $0.value.findings ?? [] }.first(where: \.isWaitForScripts)
     }
 
-    /// The gate repeats an examination with errors in each interval. So a longer pause ends a series, and so does a new revision.
+    /// The gate repeats an examination with errors in each interval. So a longer pause ends a series, and so does a new
+    /// revision.
     private mutating func noteObstacleStreaks(
         of group: Assignment, _ findings: [GateFinding], _ cluster: ClusterKnowledge
     ) {
         let (now, isBlocked) = (cluster.now, findings.contains { $0.effect == .blocks })
         obstacleStreaks = obstacleStreaks.filter {
-            now - $0.value.seenAt <= Self.longestPause(cluster)
-                && $0.value.revision == cluster.state.revision
+            now - $0.value.seenAt <= Self.longestPause(cluster) && $0.value.revision == cluster.state.revision
         }
         for node in group.nodes {
             let isBlamed = findings.obstacle(of: node, among: group.nodes) != nil
@@ -219,8 +202,7 @@ struct GateRunner: Sendable {
                 obstacleStreaks[key] =
                     holds
                     ? ObstacleStreak(
-                        revision: cluster.state.revision, since: obstacleStreaks[key]?.since ?? now,
-                        seenAt: now) : nil
+                        revision: cluster.state.revision, since: obstacleStreaks[key]?.since ?? now, seenAt: now) : nil
             }
         }
     }

@@ -37,9 +37,7 @@ struct IdleWatch: Sendable {
     }
 
     /// Only rank 0 has the HTTP server.
-    private static func reading(of instance: Instance, _ cluster: ClusterKnowledge) -> ShardMetrics
-        .Reading?
-    {
+    private static func reading(of instance: Instance, _ cluster: ClusterKnowledge) -> ShardMetrics.Reading? {
         guard let node = instance.nodes.first, cluster.absentSince(node) == nil else { return nil }
         let shard = instance.shard(.master)
         return cluster.reports[node]?.metrics.first(where: { $0.shard == shard })?.reading

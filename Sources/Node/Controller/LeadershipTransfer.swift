@@ -24,9 +24,7 @@ struct LeadershipTransfer: Sendable {
         self.handedOverAt = handedOverAt
     }
 
-    mutating func step(
-        _ cluster: ClusterKnowledge, unreachable: [NodeID], steps: inout StepQueue
-    ) {
+    mutating func step(_ cluster: ClusterKnowledge, unreachable: [NodeID], steps: inout StepQueue) {
         guard !unreachable.isEmpty || awaitsNewerLeader(cluster) else { return }
         let mayHandOver = handedOverAt.map { cluster.now - $0 >= Self.handoverInterval } ?? true
         let isDue = handoverDue.map { $0 <= cluster.now } ?? true
@@ -42,11 +40,10 @@ struct LeadershipTransfer: Sendable {
         steps.handOver(to: successor)
     }
 
-    /// A leader that cannot read all rows changes nothing for a while, because another voter may have a newer program. If none
-    /// takes over, it goes on without these rows.
+    /// A leader that cannot read all rows changes nothing for a while, because another voter may have a newer program.
+    /// If none takes over, it goes on without these rows.
     func awaitsNewerLeader(_ cluster: ClusterKnowledge) -> Bool {
-        !cluster.view.agreed.replica.gaps.isEmpty
-            && cluster.now - cluster.reportTimes.since < .seconds(30)
+        !cluster.view.agreed.replica.gaps.isEmpty && cluster.now - cluster.reportTimes.since < .seconds(30)
     }
 
     /// The voter that should lead next: the one after the last attempt, in the order of the names. The last one may

@@ -19,8 +19,7 @@ struct MemberAdmission: ClusterReader {
         }
         let known = state.roster.nodes
         switch order {
-        case .add(let node) where hasNoRoom(for: node),
-            .invite(let node, _) where hasNoRoom(for: node):
+        case .add(let node) where hasNoRoom(for: node), .invite(let node, _) where hasNoRoom(for: node):
             return .rosterFull(limit: Self.rosterLimit)
         case .add(let node):
             if state.holds(.members(order)) != nil { return nil }
@@ -34,8 +33,7 @@ struct MemberAdmission: ClusterReader {
             if state.holds(.members(order)) != nil { return nil }
             if let refusal = Refusal(unknown: node, among: known) { return refusal }
             guard known.count > 1 else { return .state(.lastNode(node)) }
-            return refusal(toVotesWithout: node, consensus)
-                ?? (isForced ? nil : refusal(toRemoving: node))
+            return refusal(toVotesWithout: node, consensus) ?? (isForced ? nil : refusal(toRemoving: node))
         case .demote(let node) where state.roster.entry(of: node)?.mayVote == true:
             return refusal(toVotesWithout: node, consensus)
         case .demote(let node): return Refusal(unknown: node, among: known)
@@ -79,8 +77,7 @@ struct MemberAdmission: ClusterReader {
         let mayVote = state.roster.entry(of: node)?.mayVote == true
         guard mayVote, !voters.contains(node) else { return nil }
         // The node may vote, but is not a voter. The answer "may vote already" would not help the operator.
-        return voters.count < NodeConfiguration.voterLimit
-            ? nil : .enoughVoters(node, voters: voters)
+        return voters.count < NodeConfiguration.voterLimit ? nil : .enoughVoters(node, voters: voters)
     }
 
     private func refusal(toLeading node: NodeID) -> Refusal? {

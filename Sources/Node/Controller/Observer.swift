@@ -36,8 +36,7 @@ struct Observer: Sendable {
     }
 
     mutating func observe(
-        _ cluster: ClusterKnowledge, gates: GateRunner, canary: CanaryRunner,
-        steps: inout StepQueue
+        _ cluster: ClusterKnowledge, gates: GateRunner, canary: CanaryRunner, steps: inout StepQueue
     ) -> Observations {
         let reader = ReportReading(cluster: cluster)
         var seen = reader.nodes
@@ -59,17 +58,13 @@ struct Observer: Sendable {
             }
             if !record.hasCurrent {
                 facts.awaitedReport = reader.awaitedReport(before: record)
-                if facts.leftovers.isEmpty,
-                    !(planned.map(state.occupants) ?? []).contains(where: { $0.name == name })
-                {
+                if facts.leftovers.isEmpty, !(planned.map(state.occupants) ?? []).contains(where: { $0.name == name }) {
                     let since = gone[record.id] ?? cluster.now
                     (goneSince[record.id], facts.goneFor) = (since, cluster.now - since)
                 }
                 if let better = Diagnoses(cluster: cluster).betterDiagnosis(of: record) {
                     let since = diagnosed[record.id] ?? cluster.now
-                    (diagnosedSince[record.id], facts.betterDiagnosis) = (
-                        since, (better, cluster.now - since)
-                    )
+                    (diagnosedSince[record.id], facts.betterDiagnosis) = (since, (better, cluster.now - since))
                 }
             }
             seen.groups[name] = facts
@@ -82,9 +77,7 @@ struct Observer: Sendable {
         lingersSince = [:]
         for (node, report) in cluster.reports.all {
             for shard in report.shards where !shard.state.isOver && shard.formerCluster == nil {
-                let (left, instance) = (
-                    Leftover(shard.shard, on: node), state.instance(shard.shard.id)
-                )
+                let (left, instance) = (Leftover(shard.shard, on: node), state.instance(shard.shard.id))
                 guard instance?.isRunning != true,
                     left.shard.generation <= state.record(of: left.shard.group).lastGeneration
                 else { continue }
@@ -93,8 +86,7 @@ struct Observer: Sendable {
                 }
                 let since =
                     cluster.now
-                    + (instance?.isDraining == true && !isKilled
-                        ? cluster.timing.drainTimeout : .zero)
+                    + (instance?.isDraining == true && !isKilled ? cluster.timing.drainTimeout : .zero)
                 lingersSince[left] = min(before[left] ?? since, since)
             }
         }
@@ -102,8 +94,7 @@ struct Observer: Sendable {
     }
 
     private mutating func judgeInstances(
-        _ reader: ReportReading, _ canary: CanaryRunner, _ absences: [NodeID: Absence],
-        steps: inout StepQueue
+        _ reader: ReportReading, _ canary: CanaryRunner, _ absences: [NodeID: Absence], steps: inout StepQueue
     ) {
         let known = machines
         machines = [:]
@@ -122,13 +113,11 @@ struct Observer: Sendable {
             (machines[instance.id], judgements[instance.id]) = (machine, judgement)
             verdicts[instance.id] = judgement.verdict(on: view, at: reader.now)
             if instance.role.isEngine, reader.timing.canaryInterval != nil {
-                tests[instance.id] = canary.analysis.report(
-                    of: instance.shard(.master), hasPassed: instance.hasPassed)
+                tests[instance.id] = canary.analysis.report(of: instance.shard(.master), hasPassed: instance.hasPassed)
             }
             if judgement.probesMaster {
                 let kind: ProbeKind = tests[instance.id]?.overrulesProbe == true ? .ping : .liveness
-                steps.act(
-                    .probeMaster(instance.id, ProbeTarget(kind, of: instance.assignment)))
+                steps.act(.probeMaster(instance.id, ProbeTarget(kind, of: instance.assignment)))
             }
         }
     }
@@ -213,8 +202,8 @@ struct ReportReading: ClusterReader {
         return .failed(cause, at: diagnoses.failedAt(cause, instance))
     }
 
-    /// A node that no longer has the software that the gate found. This is no failure. The next examination tells what has
-    /// changed.
+    /// A node that no longer has the software that the gate found. This is no failure. The next examination tells what
+    /// has changed.
     private func nodeWithOtherSoftware(_ instance: Instance) -> NodeID? {
         instance.nodes.enumerated().first {
             report(of: instance, NodeRank($0.offset))?.reason == .softwareChanged
@@ -226,9 +215,7 @@ struct ReportReading: ClusterReader {
             if state.stuckShard(on: node) != nil { return true }
             // An agent that restarts must find the row again.
             if let since = absentSince(node) { return now - since >= timing.stableView }
-            guard let report = reports[node],
-                report.applied >= view.agreed.endings[instance.name] ?? .zero
-            else {
+            guard let report = reports[node], report.applied >= view.agreed.endings[instance.name] ?? .zero else {
                 return false
             }
             return !report.shards.contains { $0.shard.id == instance.id && !$0.state.isOver }
@@ -252,8 +239,7 @@ struct ReportReading: ClusterReader {
     private func workers(of router: Instance, answers: Answer) -> InstanceFacts.Workers {
         let node = router.nodes[0]
         if let since = absentSince(node) {
-            let isUnused =
-                now - since >= timing.stableView && (answers == .no || addressHolder != nil)
+            let isUnused = now - since >= timing.stableView && (answers == .no || addressHolder != nil)
             return isUnused ? .irrelevant : .untold
         }
         if reports[node]?.notes.contains(.fixedWorkers(router.shard(.master))) ?? false {
@@ -264,8 +250,8 @@ struct ReportReading: ClusterReader {
 
     // MARK: - Launches
 
-    /// A node may still run an older generation until it reports that it knows the end of that generation. The wait for a
-    /// silent node is limited, unless the node held a rank of the last generation.
+    /// A node may still run an older generation until it reports that it knows the end of that generation. The wait for
+    /// a silent node is limited, unless the node held a rank of the last generation.
     func awaitedReport(before record: GroupRecord) -> GroupWait? {
         let holders = state.instance(record.id)?.nodes ?? []
         for node in view.presentContacts where state.stuckShard(on: node) == nil {
@@ -273,8 +259,7 @@ struct ReportReading: ClusterReader {
                 let ended = view.agreed.endings[record.name] ?? .zero
                 if holders.contains(node), report.applied < ended { return .staleReport(node) }
             } else {
-                let since = max(
-                    cluster.reportTimes.since, view.nodes.memberships[node]?.since ?? .zero)
+                let since = max(cluster.reportTimes.since, view.nodes.memberships[node]?.since ?? .zero)
                 if holders.contains(node) || now < since + timing.planGrace {
                     return .firstReport(node)
                 }

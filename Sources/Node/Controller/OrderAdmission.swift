@@ -44,8 +44,7 @@ struct OrderAdmission: ClusterReader {
             tooLarge(order, limitBytes: 2000) ?? state.refusal(toScale: counts).map { .state($0) }
                 ?? state.deployment(scaledTo: counts).flatMap { notAllowed($0) ?? mismatch(of: $0) }
         case .apply(let deployment, _):
-            tooLarge(order, limitBytes: 256 << 10) ?? notAllowed(deployment)
-                ?? mismatch(of: deployment)
+            tooLarge(order, limitBytes: 256 << 10) ?? notAllowed(deployment) ?? mismatch(of: deployment)
         case .maintain: tooLarge(order, limitBytes: 256 << 10)
         case .record, .members: tooLarge(order, limitBytes: 2000)
         case .restart(let group, _), .stop(let group?, _), .start(let group?): unknown(group)
@@ -53,7 +52,8 @@ struct OrderAdmission: ClusterReader {
         }
     }
 
-    /// Limits the size of an order, because every node keeps the last deployments and events in its memory and in its snapshot.
+    /// Limits the size of an order, because every node keeps the last deployments and events in its memory and in its
+    /// snapshot.
     private func tooLarge(_ order: Order, limitBytes: Int) -> Refusal? {
         let bytes = order.encoded.count
         return bytes > limitBytes ? .tooLarge(bytes: bytes, limit: limitBytes) : nil
@@ -65,7 +65,8 @@ struct OrderAdmission: ClusterReader {
         }
     }
 
-    /// Refuses a deployment with too many decode ranks or an invalid plan, or in which a group does not fit that is new or fits now.
+    /// Refuses a deployment with too many decode ranks or an invalid plan, or in which a group does not fit that is new
+    /// or fits now.
     func mismatch(of deployment: Deployment) -> Refusal? {
         guard let plan = state.plan, !state.keepsFallback(deployment) else { return nil }
         if let refusal = Refusal(decodeRanksOf: deployment.profile, in: state) { return refusal }

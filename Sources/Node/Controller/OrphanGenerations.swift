@@ -21,8 +21,7 @@ struct OrphanGenerations: ClusterReader {
         }
     }
 
-    /// The orphan of a group, according to the newest reports. Nil if there is none, or if the agreed
-    /// generation runs.
+    /// The orphan of a group, according to the newest reports. Nil if there is none, or if the agreed generation runs.
     private func orphan(of group: GroupName) -> Orphan? {
         let record = state.record(of: group)
         let launched = state.instance(record.id)
@@ -66,8 +65,8 @@ struct OrphanGenerations: ClusterReader {
     /// Reports add no group to the agreed state once it has this many.
     static let groupLimit = 1000
 
-    /// Why the first plan must wait: engines may already run, and it must know them. If engines run that the agreed state
-    /// does not know, all nodes lost their disks. A host without an agent may then run more of them.
+    /// Why the first plan must wait: engines may already run, and it must know them. If engines run that the agreed
+    /// state does not know, all nodes lost their disks. A host without an agent may then run more of them.
     var waitBeforeFirstPlan: PlanWait? {
         guard state.plan == nil else { return nil }
         let began = cluster.reportTimes.since
@@ -82,8 +81,7 @@ struct OrphanGenerations: ClusterReader {
         guard !away.isEmpty, now < began + GroupWait.adoptionLimit,
             reports.all.values.contains(where: { $0.shards.contains { !$0.state.isOver } })
         else { return nil }
-        return .runningEngines(
-            away, until: wall.second(of: began + GroupWait.adoptionLimit, at: now))
+        return .runningEngines(away, until: wall.second(of: began + GroupWait.adoptionLimit, at: now))
     }
 
     /// The nodes that may hold the other ranks of an orphan generation. The leader waits for a node without an agent if
@@ -101,20 +99,17 @@ struct OrphanGenerations: ClusterReader {
     // MARK: - Engines of another cluster
 
     // A node that joins a different cluster brings its running engines. Generation numbers of two clusters cannot be
-    // compared: an engine with a lower number may be newer, and may serve. An engine that is not taken over runs until an
-    // operator ends it.
+    // compared: an engine with a lower number may be newer, and may serve. An engine that is not taken over runs until
+    // an operator ends it.
 
     /// Whether a node runs an engine of another cluster that this cluster will not take over.
     func isOccupied(_ node: NodeID) -> Bool {
         (reports[node]?.shards ?? []).contains { report in
-            guard report.formerCluster != nil, !report.state.isOver
-            else { return false }
+            guard report.formerCluster != nil, !report.state.isOver else { return false }
             let shard = report.shard
             // The node may not know yet that its engine was taken over.
-            let isTakenOver =
-                state.instance(shard.id)?.rank(on: node) == shard.rank
-            return !isTakenOver
-                && orphan(of: shard.group)?.id != shard.id
+            let isTakenOver = state.instance(shard.id)?.rank(on: node) == shard.rank
+            return !isTakenOver && orphan(of: shard.group)?.id != shard.id
         }
     }
 }

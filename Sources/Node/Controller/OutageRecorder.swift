@@ -7,7 +7,8 @@ import WireProtocol
 
 /// Compares the service with its record.
 struct OutageRecorder: Sendable {
-    /// A worse level or another cause is recorded once it has lasted this long. Its begin is recorded correctly all the same.
+    /// A worse level or another cause is recorded once it has lasted this long. Its begin is recorded correctly all the
+    /// same.
     private static let delay = Duration.seconds(2)
 
     private(set) var nextDeadline: Instant?
@@ -29,9 +30,7 @@ struct OutageRecorder: Sendable {
             cluster.state.serves($0) { instance in
                 guard let summary = conditions[instance] else { return .unknown }
                 // The first start ends only with an answer.
-                let awaitsAnswer =
-                    recorded?.cause == .firstStart && summary.tests?.result == .pending
-                    && !isUnverified
+                let awaitsAnswer = recorded?.cause == .firstStart && summary.tests?.result == .pending && !isUnverified
                 return awaitsAnswer && summary.answers == .yes ? .unknown : summary.answers
             }
         }
@@ -42,9 +41,7 @@ struct OutageRecorder: Sendable {
             pending = nil
             return nil
         }
-        let continues =
-            service.level == level
-            ? pending?.service == service : pending?.service.level == service.level
+        let continues = service.level == level ? pending?.service == service : pending?.service.level == service.level
         let seen = continues ? pending?.since ?? now : now
         pending = (service, seen)
         let due = recorded == nil || level.isWorse(than: service.level) ? seen : seen + Self.delay

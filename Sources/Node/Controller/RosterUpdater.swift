@@ -39,8 +39,7 @@ struct RosterUpdater: Sendable {
         }
         guard !cluster.view.nodes.keys.isEmpty else { return }
         let keyed = next.roster.entries.compactMap { entry -> KeyedNode? in
-            guard let key = cluster.view.nodes.keys[entry.node.node], entry.credential.awaits(key)
-            else { return nil }
+            guard let key = cluster.view.nodes.keys[entry.node.node], entry.credential.awaits(key) else { return nil }
             return KeyedNode(entry.node.node, key: key)
         }
         if !keyed.isEmpty { next.identify(keyed, stamp) }
@@ -82,11 +81,9 @@ private struct VoterChanges: ClusterReader {
                 if node == local { return true }
                 guard let gone = absentSince(node) else {
                     let since = view.nodes.memberships[node]?.since ?? now
-                    return view.participants.quorum.contains(node)
-                        || since + configuration.voterTrial <= now
+                    return view.participants.quorum.contains(node) || since + configuration.voterTrial <= now
                 }
-                return view.participants.quorum.contains(node)
-                    && now - gone < configuration.voterGrace
+                return view.participants.quorum.contains(node) && now - gone < configuration.voterGrace
             })
     }
 

@@ -1,5 +1,6 @@
-// The leader runs the checks of the doctor on the inventories that the nodes send by themselves. So it knows a useless spare
-// before a repair needs it, a chip fault while the group serves, and the errors that do not keep a group from serving.
+// The leader runs the checks of the doctor on the inventories that the nodes send by themselves. So it knows a useless
+// spare before a repair needs it, a chip fault while the group serves, and the errors that do not keep a group from
+// serving.
 
 import Ascend
 import Base
@@ -60,9 +61,7 @@ struct Survey: Sendable {
     }
 
     /// - Returns: the nodes of the groups that serve.
-    private mutating func judgeGroups(_ cluster: ClusterKnowledge, into seen: inout Observations)
-        -> [NodeID]
-    {
+    private mutating func judgeGroups(_ cluster: ClusterKnowledge, into seen: inout Observations) -> [NodeID] {
         let state = cluster.state
         var reference: [NodeID] = []
         for instance in state.instances where instance.role.isEngine && instance.takesTraffic {
@@ -85,8 +84,7 @@ struct Survey: Sendable {
     }
 
     private mutating func judge(
-        _ node: NodeID, among nodes: [NodeID], _ cluster: ClusterKnowledge,
-        into seen: inout Observations
+        _ node: NodeID, among nodes: [NodeID], _ cluster: ClusterKnowledge, into seen: inout Observations
     ) {
         guard let findings = findings(of: nodes, cluster) else { return }
         let dies = cluster.examinations[node]?.inventory.dies.value
@@ -97,14 +95,11 @@ struct Survey: Sendable {
         }
         seen.nodeFindings[node] = .some(
             NodeFinding(
-                findings.against(node, among: nodes), dies: dies ?? [],
-                isSpare: !cluster.state.runsEngine(on: node)))
+                findings.against(node, among: nodes), dies: dies ?? [], isSpare: !cluster.state.runsEngine(on: node)))
     }
 
     /// The findings for a group of these nodes. Nil unless each has sent an inventory for the agreed weights.
-    private mutating func findings(of nodes: [NodeID], _ cluster: ClusterKnowledge)
-        -> [GateFinding]?
-    {
+    private mutating func findings(of nodes: [NodeID], _ cluster: ClusterKnowledge) -> [GateFinding]? {
         let path = cluster.state.deployment?.modelPath
         let examined = nodes.compactMap { node in
             cluster.examinations[node].flatMap {
@@ -113,8 +108,7 @@ struct Survey: Sendable {
         }
         guard examined.count == nodes.count else { return nil }
         let subject = Subject(
-            nodes: nodes, times: nodes.compactMap { cluster.inventories[$0]?.time },
-            revision: cluster.state.revision)
+            nodes: nodes, times: nodes.compactMap { cluster.inventories[$0]?.time }, revision: cluster.state.revision)
         known[subject] =
             known[subject] ?? former[subject]
             ?? DoctorReport(of: ClusterExamination(nodes: examined, isOneGroup: true))

@@ -48,15 +48,10 @@ struct ViewPublisher: Sendable {
         // The costs during a load would be outdated at once.
         let isSettled = state.running.allSatisfy(\.hasServed) && state.retired.isEmpty
         let nodes = SchedulerInput(state, seen, at: cluster.wall)
-        lossCosts = (
-            basis,
-            isSettled ? LossCost.all(in: nodes) { hasSpareVoter || !voters.contains($0) } : []
-        )
+        lossCosts = (basis, isSettled ? LossCost.all(in: nodes) { hasSpareVoter || !voters.contains($0) } : [])
     }
 
-    mutating func step(
-        _ cluster: ClusterKnowledge, conditions: Conditions, steps: inout StepQueue
-    ) {
+    mutating func step(_ cluster: ClusterKnowledge, conditions: Conditions, steps: inout StepQueue) {
         let (now, configuration) = (cluster.now, cluster.configuration)
         var view = LeaderView(
             groups: conditions.all,
@@ -79,8 +74,7 @@ struct ViewPublisher: Sendable {
 
     /// The reports of the nodes with rank 0 of an ending group. Other ranks wait for them (Worker/StopOrder.swift).
     private func awaitedReports(_ cluster: ClusterKnowledge) -> [NodeReport] {
-        let masters = cluster.state.instances.filter { $0.endReason?.leavesEngineHealthy ?? false }
-            .map { $0.nodes[0] }
+        let masters = cluster.state.instances.filter { $0.endReason?.leavesEngineHealthy ?? false }.map { $0.nodes[0] }
         return masters.uniqued.compactMap { cluster.reports[$0].map(cluster.view.relevantPart) }
     }
 }

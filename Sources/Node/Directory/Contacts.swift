@@ -1,6 +1,6 @@
-// The nodes that this node communicates with: the nodes of the roster, and removed nodes that still
-// participate in the log. The roster comes from the agreed state. Until this node has applied the log on its disk, the
-// roster on disk counts, committed or not. Before any roster exists, the configuration file counts.
+// The nodes that this node communicates with: the nodes of the roster, and removed nodes that still participate in the
+// log. The roster comes from the agreed state. Until this node has applied the log on its disk, the roster on disk
+// counts, committed or not. Before any roster exists, the configuration file counts.
 
 import Base
 import CBOR
@@ -22,9 +22,7 @@ struct Contacts: Equatable, Sendable {
     private let allNames: Set<NodeID>
 
     /// Uses the roster, or the configuration file if there is none. A newer roster of another node only adds nodes.
-    init(
-        file: [ConfiguredNode], roster: Roster, update: RosterUpdate?, participants: [Participants]
-    ) {
+    init(file: [ConfiguredNode], roster: Roster, update: RosterUpdate?, participants: [Participants]) {
         members = roster.isAgreed ? roster.nodes : file
         credentials = roster.credentials
         if let update, update.serial > roster.serial {

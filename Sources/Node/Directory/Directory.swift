@@ -86,8 +86,7 @@ struct Directory: NodePart, Sendable {
         incarnation: Incarnation, seed: UInt64, at now: Instant, wall: WallTime
     ) {
         let contacts = Contacts(
-            file: configuration.nodes, roster: disk, update: nil,
-            participants: [consensus.participants])
+            file: configuration.nodes, roster: disk, update: nil, participants: [consensus.participants])
         membership = Swim(
             local: configuration.local, incarnation: incarnation,
             peers: contacts.everyone.map(\.node), seed: seed, at: now)
@@ -95,17 +94,14 @@ struct Directory: NodePart, Sendable {
         otherNames = contacts.everyone.map(\.node).filter { $0 != configuration.local }
         (self.now, self.wall) = (now, wall)
         view = NodeView(
-            configuration: configuration, agreed: agreed, consensus: consensus, nodes: nodes,
-            at: now, wall: wall)
+            configuration: configuration, agreed: agreed, consensus: consensus, nodes: nodes, at: now, wall: wall)
         noteMemberships()
         rank(view.logSummary)
     }
 
     /// Handles an input, and compares the known nodes with the agreed state.
     /// - Returns: the changes of SWIM states, in order.
-    mutating func step(
-        _ input: Input?, seeing view: NodeView, into actions: inout [NodeAction]
-    ) -> [Change] {
+    mutating func step(_ input: Input?, seeing view: NodeView, into actions: inout [NodeAction]) -> [Change] {
         let compared = (state.revision, state.revisions.last?.time)
         (self.view, now, wall) = (view, view.now, view.wall)
         switch input {
@@ -128,9 +124,7 @@ struct Directory: NodePart, Sendable {
     }
 
     /// Handles a SWIM message or a heartbeat. These inputs need no new view.
-    mutating func receive(
-        _ input: SwimInput, at now: Instant, wall: WallTime, into actions: inout [NodeAction]
-    ) {
+    mutating func receive(_ input: SwimInput, at now: Instant, wall: WallTime, into actions: inout [NodeAction]) {
         (self.now, self.wall) = (now, wall)
         handle(input)
         actions += self.actions
@@ -251,8 +245,7 @@ struct Directory: NodePart, Sendable {
     }
 
     private mutating func compareClocks(_ message: SwimMessage, from sender: NodeID) {
-        guard case .acknowledge(let sequence, let subject) = message.kind, subject == sender,
-            let clock = message.clock
+        guard case .acknowledge(let sequence, let subject) = message.kind, subject == sender, let clock = message.clock
         else { return }
         clocks.answered(sender, sequence.value, clock: clock, at: now)
     }

@@ -15,22 +15,19 @@ extension Directory {
         ].compactMap { $0 }
     }
 
-    /// Compares the deployment in the file with the agreed ones. This takes milliseconds for each revision. A file
-    /// that only lags behind `apply` or `scale` is usual, and gets no note. It may equal a revision that is not kept.
+    /// Compares the deployment in the file with the agreed ones. This takes milliseconds for each revision. A file that
+    /// only lags behind `apply` or `scale` is usual, and gets no note. It may equal a revision that is not kept.
     mutating func compareDeployment(with state: ReplicatedState) {
         let file = configuration.deployment
         let mayHaveBeenAgreed =
             state.revisions.count < state.revision
             || state.revisions.contains { file.changes(from: $0.deployment).isEmpty }
-        let changes =
-            mayHaveBeenAgreed
-            ? [] : state.wantedRevision.map { file.changes(from: $0.deployment) } ?? []
+        let changes = mayHaveBeenAgreed ? [] : state.wantedRevision.map { file.changes(from: $0.deployment) } ?? []
         let named = changes.prefix(4).map(\.setting)
         deploymentDifference =
             changes.isEmpty
             ? nil
-            : .deploymentDifference(
-                file: configuration.file, settings: named, more: changes.count - named.count)
+            : .deploymentDifference(file: configuration.file, settings: named, more: changes.count - named.count)
     }
 
     /// Compares the nodes in the file with the agreed ones. This takes long in a large cluster.
@@ -45,12 +42,10 @@ extension Directory {
                 continue
             }
             if known.address != listed.address {
-                differences.append(
-                    .address(listed.node, listed: listed.address, agreed: known.address))
+                differences.append(.address(listed.node, listed: listed.address, agreed: known.address))
             }
             if known.superPod != listed.superPod {
-                differences.append(
-                    .superPod(listed.node, listed: listed.superPod, agreed: known.superPod))
+                differences.append(.superPod(listed.node, listed: listed.superPod, agreed: known.superPod))
             }
         }
         for known in state.roster.nodes
@@ -64,12 +59,10 @@ extension Directory {
     private var settingsDifference: NodeNote? {
         guard let leader = view.leader?.node, leader != local else { return nil }
         let differences = configuration.settings.compactMap { own -> SettingDifference? in
-            guard let theirs = leaderView.settings.first(where: { $0.name == own.name }),
-                theirs.value != own.value
+            guard let theirs = leaderView.settings.first(where: { $0.name == own.name }), theirs.value != own.value
             else { return nil }
             return SettingDifference(own.name, here: own.value, there: theirs.value)
         }
-        return differences.isEmpty
-            ? nil : .settingsDifference(differences, from: leader)
+        return differences.isEmpty ? nil : .settingsDifference(differences, from: leader)
     }
 }

@@ -26,8 +26,7 @@ extension Directory {
             logRank = .undecided
             return
         }
-        logRank = logSurvey.rank(
-            logSummary, of: local, among: view.participants, others: otherNames, at: now)
+        logRank = logSurvey.rank(logSummary, of: local, among: view.participants, others: otherNames, at: now)
     }
 
     /// A node without a leader repeats its message. Nodes that have a leader answer it.
@@ -82,8 +81,7 @@ extension Directory {
 
     var resetDeadline: Instant? {
         guard let supersededSince else { return nil }
-        return [LogSurvey.timeout, LogSurvey.longTimeout].map { supersededSince + $0 }
-            .first { $0 > now }
+        return [LogSurvey.timeout, LogSurvey.longTimeout].map { supersededSince + $0 }.first { $0 > now }
     }
 }
 

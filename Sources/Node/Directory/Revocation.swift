@@ -1,8 +1,8 @@
 // The first half of a revocation. The node that must go may be the leader, or may prevent elections. So the operator's
 // node shuts it out, and asks all others to elect a leader without it. That leader writes the revocation into the log.
 //
-// The node that asks may be the one that was taken over, and nobody can tell. So its word closes no stream, counts
-// only for a short turn, and then has to wait. The operator's node gets a turn whatever the other one sends.
+// The node that asks may be the one that was taken over, and nobody can tell. So its word closes no stream, counts only
+// for a short turn, and then has to wait. The operator's node gets a turn whatever the other one sends.
 
 import Base
 import ClusterState
@@ -33,8 +33,7 @@ extension Directory {
 
     /// Whether the node is accused or revoked. A revoked node with a token may be back with another key.
     func distrusts(_ node: NodeID) -> Bool {
-        node == accused
-            || nodes.contacts.credentials[node].map { $0.isRevoked && $0.token == nil } == true
+        node == accused || nodes.contacts.credentials[node].map { $0.isRevoked && $0.token == nil } == true
     }
 
     mutating func revoke(_ node: NodeID, by asker: NodeID) {
@@ -49,16 +48,14 @@ extension Directory {
         askedRevocations.append(PendingRevocation(node: node, asker: asker, until: until))
         log(
             .warning,
-            "\(asker) revokes \(node): this node does not follow or elect \(node) for "
-                + Turn.duration.wholeSeconds)
+            "\(asker) revokes \(node): this node does not follow or elect \(node) for " + Turn.duration.wholeSeconds)
     }
 
     private mutating func shutOut(_ node: NodeID) {
         if ownRevocation?.node != node {
             log(.warning, "an operator revokes \(node): this node refuses it")
         }
-        ownRevocation = PendingRevocation(
-            node: node, asker: local, until: now + PendingRevocation.duration)
+        ownRevocation = PendingRevocation(node: node, asker: local, until: now + PendingRevocation.duration)
         send(.revoke(node), to: otherNames.filter { $0 != node })
     }
 

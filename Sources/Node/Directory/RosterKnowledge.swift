@@ -108,8 +108,7 @@ extension Directory {
         if nodes.roster.trial == nil, view.leader == nil {
             let reached = Set(logSurvey.reported.keys).union([local])
             var roster = RosterUpdate(
-                serial: update.serial, nodes: update.nodes.filter { !reached.contains($0.node) },
-                fences: [])
+                serial: update.serial, nodes: update.nodes.filter { !reached.contains($0.node) }, fences: [])
             roster.credentials = update.credentials.filter {
                 !reached.contains($0.key) && !$0.value.isRevoked
             }
@@ -141,17 +140,13 @@ extension Directory {
         var fences: [RosterUpdate.Fence] = []
         if !isForMembers {
             fences = state.groups.map { record in
-                let running = state.running.filter { $0.name == record.name }.map(
-                    \.generation
-                ).min()
+                let running = state.running.filter { $0.name == record.name }.map(\.generation).min()
                 return RosterUpdate.Fence(
-                    group: record.name,
-                    generation: running.map { Generation($0.value - 1) } ?? record.lastGeneration)
+                    group: record.name, generation: running.map { Generation($0.value - 1) } ?? record.lastGeneration)
             }
         }
 
-        var update = RosterUpdate(
-            serial: state.roster.serial, nodes: nodes.contacts.everyone, fences: fences)
+        var update = RosterUpdate(serial: state.roster.serial, nodes: nodes.contacts.everyone, fences: fences)
         update.credentials = state.roster.credentials.mapValues {
             Credential(key: $0.key, isRevoked: $0.isRevoked)
         }
@@ -184,13 +179,10 @@ extension Directory {
         }
         // A node that was revoked during the absence of this node must not keep it from the leader.
         for node in ownRoster.nodes.map(\.node)
-        where view.leader == nil && update.serial > ownRoster.serial
-            && update.credentials[node]?.isRevoked == true
-        {
+        where view.leader == nil && update.serial > ownRoster.serial && update.credentials[node]?.isRevoked == true {
             revoke(node, by: sender)
         }
-        guard update.serial > max(state.roster.serial, nodes.roster.update?.roster.serial ?? 0)
-        else {
+        guard update.serial > max(state.roster.serial, nodes.roster.update?.roster.serial ?? 0) else {
             return
         }
         nodes.roster.update = .init(roster: update, sender: sender)
@@ -210,8 +202,7 @@ extension Directory {
         }
         nodes.roster.removal = .init(roster: update, sender: sender)
         for fence in update.fences {
-            nodes.roster.fences[fence.group] = max(
-                nodes.roster.fences[fence.group] ?? .none, fence.generation)
+            nodes.roster.fences[fence.group] = max(nodes.roster.fences[fence.group] ?? .none, fence.generation)
         }
     }
 
@@ -236,13 +227,10 @@ extension Directory {
         {
             nodes.roster.update = nil
         }
-        if let removal = nodes.roster.removal, removal.roster.serial > state.roster.serial,
-            isIgnored(removal.sender)
-        {
+        if let removal = nodes.roster.removal, removal.roster.serial > state.roster.serial, isIgnored(removal.sender) {
             (nodes.roster.removal, nodes.roster.fences) = (nil, [:])
         }
-        if let removal = nodes.roster.removal, state.roster.serial > removal.roster.serial,
-            state.roster.contains(local)
+        if let removal = nodes.roster.removal, state.roster.serial > removal.roster.serial, state.roster.contains(local)
         {
             nodes.roster.removal = nil
             log(.info, "this node was taken into the cluster again")

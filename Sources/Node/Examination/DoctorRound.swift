@@ -1,6 +1,6 @@
 // The questions of one examination, in stages. All nodes get the question of a stage at the same time, and the next
-// stage depends on their answers. A node that does not answer is a finding itself. The launch gate and `glm-agent
-// doctor` ask the same questions. They differ in who sends them.
+// stage depends on their answers. A node that does not answer is a finding itself. The launch gate and
+// `glm-agent doctor` ask the same questions. They differ in who sends them.
 
 import Ascend
 public import Base
@@ -51,9 +51,7 @@ public struct DoctorRound: Equatable, Sendable {
 
     /// Ends the current stage with these answers. A node that was asked and has no answer counts as silent.
     /// - Returns: the questions of the next stage. Empty if the examination is complete.
-    public mutating func next(
-        after answers: [NodeID: PeerAnswer] = [:]
-    ) -> [(node: NodeID, question: NodeQuestion)] {
+    public mutating func next(after answers: [NodeID: PeerAnswer] = [:]) -> [(node: NodeID, question: NodeQuestion)] {
         if let stage {
             for node in answering { take(answers[node], from: node, in: stage) }
         }
@@ -79,8 +77,7 @@ public struct DoctorRound: Equatable, Sendable {
             switch stage {
             case .facts:
                 let found = try answer.decoded(as: NodeExamination.self).get()
-                examination.nodes.append(
-                    ExaminedNode(node, .examined(found), clockAhead: clocksAhead[node]))
+                examination.nodes.append(ExaminedNode(node, .examined(found), clockAhead: clocksAhead[node]))
             case .reach:
                 let reached = try answer.decoded(as: Reachability.self).get()
                 examination.dials += reached.dials
@@ -101,8 +98,7 @@ public struct DoctorRound: Equatable, Sendable {
             let gap = Gap(.unreadable, "preflight", reason)
             examination.preflights.append(NodeFact(node, .unknown(gap)))
         } else if let index = examination.nodes.firstIndex(where: { $0.node == node }) {
-            examination.nodes[index].answer = .silent(
-                "it sent its inventory, and then failed: \(reason)")
+            examination.nodes[index].answer = .silent("it sent its inventory, and then failed: \(reason)")
         } else {
             examination.nodes.append(ExaminedNode(node, .silent(reason)))
         }
@@ -121,8 +117,7 @@ public struct DoctorRound: Equatable, Sendable {
         let pod = own?.place?.superPodID
         let peers = others.filter { pod != nil && $0.found.inventory.place?.superPodID == pod }
         let mesh = FabricMesh(
-            dies: (own?.dies.value ?? []).map(\.id),
-            peers: peers.map { ($0.node, Self.addresses($0.found.inventory)) })
+            dies: (own?.dies.value ?? []).map(\.id), peers: peers.map { ($0.node, Self.addresses($0.found.inventory)) })
         let sparesFabric = scope.sparesFabricWhile.contains { $0 == examination.scripts }
         return .reach(
             dials: dials + scope.served.filter { $0.node != node },

@@ -44,14 +44,11 @@ public struct FileExamination: Sendable {
     public func hostPlan(
         of node: NodeID, interface: String, dialect: (LaunchSpec, EngineKind) -> Dialect?
     ) -> HostPlan {
-        HostPlanner(deployment: deployment, local: node, interface: interface).plan(
-            for: groups, dialect: dialect)
+        HostPlanner(deployment: deployment, local: node, interface: interface).plan(for: groups, dialect: dialect)
     }
 
     /// Runs all stages. `ask` returns the answers to the questions of one stage.
-    public func run(hasPreflight: Bool, ask: ([NodeID: FileQuestion]) -> Answers)
-        -> ClusterExamination
-    {
+    public func run(hasPreflight: Bool, ask: ([NodeID: FileQuestion]) -> Answers) -> ClusterExamination {
         var round = DoctorRound(nodes, hasPreflight: hasPreflight, clocksAhead: [:])
         var failures: [NodeID: PlainError] = [:]
         var stage = round.next()

@@ -30,9 +30,7 @@ struct GateRound: Equatable, Sendable {
 
     /// Begins the next stage.
     /// - Returns: its questions. Empty if the examination is complete.
-    mutating func advance(
-        as request: RequestID, _ view: NodeView
-    ) -> [(node: NodeID, question: NodeQuestion)] {
+    mutating func advance(as request: RequestID, _ view: NodeView) -> [(node: NodeID, question: NodeQuestion)] {
         let questions = round.next(after: answers)
         self.request = request
         awaited = questions.map(\.node)
@@ -43,7 +41,8 @@ struct GateRound: Equatable, Sendable {
 }
 
 extension NodeQuestion {
-    /// How long a node may take to answer. The search for software and the preflight may import SGLang, which takes long.
+    /// How long a node may take to answer. The search for software and the preflight may import SGLang, which takes
+    /// long.
     func timeout(_ configuration: NodeConfiguration) -> Duration {
         switch self {
         case .software, .preflight: configuration.examinationTimeout * 3

@@ -1,5 +1,5 @@
-// Any agent accepts any request of an operator. This file finds the node that executes it: the leader for an order,
-// and the node with the shard for a log.
+// Any agent accepts any request of an operator. This file finds the node that executes it: the leader for an order, and
+// the node with the shard for a log.
 
 public import Base
 import ClusterState
@@ -35,8 +35,7 @@ extension Requests {
     }
 
     private mutating func examine(
-        _ id: RequestID, _ node: NodeID, _ question: NodeQuestion, by name: String?,
-        seeing view: NodeView
+        _ id: RequestID, _ node: NodeID, _ question: NodeQuestion, by name: String?, seeing view: NodeView
     ) -> [Output] {
         guard node != view.configuration.local else {
             return [.act(.examine(.local(id), question.bounded))]
@@ -122,9 +121,7 @@ extension NodeQuestion {
             .inject(.freezeAgent(seconds: min(seconds, InjectedFault.longestFreeze)))
         case .inject: self
         case .reach(let dials, let pings):
-            .reach(
-                dials: Array(dials.prefix(1000)),
-                pings: Array(pings.filter { $0.address.isSafeName }.prefix(128)))
+            .reach(dials: Array(dials.prefix(1000)), pings: Array(pings.filter { $0.address.isSafeName }.prefix(128)))
         }
     }
 }

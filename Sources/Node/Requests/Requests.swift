@@ -88,8 +88,7 @@ struct Requests: Sendable {
         }
         lastForwarded += 1
         let number = RequestID(lastForwarded)
-        open.append(
-            Open(id: id, request: request, deadline: deadline, wait: .forPeer(node, number)))
+        open.append(Open(id: id, request: request, deadline: deadline, wait: .forPeer(node, number)))
         return [.act(.send(WireMessage.request(number, request, by: name).frame, to: node))]
     }
 
@@ -100,9 +99,7 @@ struct Requests: Sendable {
     }
 
     /// Handles the answer of another node. A confirmation waits until this node has applied the leader's index.
-    mutating func answered(
-        _ number: RequestID, _ answer: PeerAnswer, by node: NodeID, applied: LogIndex
-    ) -> [Output] {
+    mutating func answered(_ number: RequestID, _ answer: PeerAnswer, by node: NodeID, applied: LogIndex) -> [Output] {
         if case .confirmed(let index) = answer, index > applied,
             let place = open.firstIndex(where: { $0.wait == .forPeer(node, number) })
         {
@@ -156,9 +153,7 @@ struct Requests: Sendable {
 
     // MARK: - Proposals and reads
 
-    mutating func newProposal(for origin: Origin, answering order: (Recipient, PeerAnswer)? = nil)
-        -> ProposalID
-    {
+    mutating func newProposal(for origin: Origin, answering order: (Recipient, PeerAnswer)? = nil) -> ProposalID {
         lastNumber += 1
         proposals.append(Proposal(id: ProposalID(lastNumber), origin: origin, order: order))
         return ProposalID(lastNumber)

@@ -36,8 +36,7 @@ extension StatusReport {
         // The advice to add this node would be wrong if it has a token or is revoked.
         let explains =
             !agent.hasStream && !consensus.hasQuorum
-            && (agent.hasJoinToken || outside == nil
-                || state.roster.credentials[local]?.isRevoked == true)
+            && (agent.hasJoinToken || outside == nil || state.roster.credentials[local]?.isRevoked == true)
         return (isRejectedByAll ? [.secretRejectedByAll] : [])
             + agent.distrust.prefix(explains ? 1 : 0).map { .distrust($0) }
     }

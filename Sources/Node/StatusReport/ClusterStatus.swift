@@ -353,8 +353,7 @@ extension ClusterStatus.Router {
     public var group: ClusterStatus.Group {
         let rank = node.map {
             ClusterStatus.Rank(
-                rank: 0, node: $0, state: .init(ofRouter: state), pid: pid, restarts: restarts,
-                since: since, why: "")
+                rank: 0, node: $0, state: .init(ofRouter: state), pid: pid, restarts: restarts, since: since, why: "")
         }
         return ClusterStatus.Group(
             name: name, role: .router, generation: generation, state: state, why: why,

@@ -37,9 +37,7 @@ extension StatusReport {
         let answers = Answer(published: judgement.availability.serving)
         judgement.availability.serving =
             state.serves(name) {
-                !$0.isRetired
-                    ? answers
-                    : consensus.hasQuorum ? summary(of: $0)?.answers ?? .unknown : .unknown
+                !$0.isRetired ? answers : consensus.hasQuorum ? summary(of: $0)?.answers ?? .unknown : .unknown
             }.published
         // A node that is behind may not know the instance that serves.
         if !view.agreed.isCaughtUp, judgement.availability.serving == false {
@@ -80,8 +78,7 @@ extension StatusReport {
 
     /// Whether the first test of a new generation only waits in the queue of a deployment that has passed.
     private func waitsBehindUsers(_ tests: TestReport?) -> Bool {
-        guard tests?.result == .pending, state.rightAnswers(ofRevision: state.revision) != nil
-        else { return false }
+        guard tests?.result == .pending, state.rightAnswers(ofRevision: state.revision) != nil else { return false }
         return leaderView.groups.contains { $0.tests?.delay == .saturated }
     }
 
@@ -117,8 +114,7 @@ extension StatusReport {
     ) -> [ClusterStatus.Rank] {
         let servesSince = state.instance(record.id)?.servesSince
         return group.ranks.enumerated().map { index, planned in
-            let shard = ShardID(
-                group: record.name, generation: record.generation, rank: NodeRank(index))
+            let shard = ShardID(group: record.name, generation: record.generation, rank: NodeRank(index))
             let reported = self.report(of: planned.node)?[shard]
             let isKnown = hasCurrentReport(of: planned.node)
             // The rank may still run, because no report says that it has ended.
@@ -135,8 +131,7 @@ extension StatusReport {
             let takesPart =
                 report.state == .loading
                 && (condition == .ready
-                    || [.degraded, .down].contains(condition) && record.hasCurrent
-                        && servesSince != nil)
+                    || [.degraded, .down].contains(condition) && record.hasCurrent && servesSince != nil)
             // A restarted agent only knows when it found the engine again. The agreed state says since when the group
             // serves.
             let isReady = takesPart || report.state == .ready
@@ -148,9 +143,7 @@ extension StatusReport {
                 && leaderView[record.name]?.answers != .yes
             let state = hinders ? .unresponsive : takesPart ? .ready : report.state
             let progress = takesPart ? nil : report.progress
-            let failing =
-                state == .ready && report.reason == nil
-                ? loggedError(of: shard, on: planned.node) : nil
+            let failing = state == .ready && report.reason == nil ? loggedError(of: shard, on: planned.node) : nil
             return ClusterStatus.Rank(
                 rank: index, node: planned.node.name, state: .init(state),
                 pid: report.processID, restarts: record.restarts, since: since,
@@ -181,8 +174,7 @@ extension StatusReport {
             ageSeconds: view.leaderViewAt.map { (now - $0).inSeconds },
             isStale: !consensus.hasQuorum, nextLaunch: summary.launchAt,
             needsOperator: summary.needsOperator,
-            unplaced: state.plan?.unplaced(record.name) != nil
-                && state.borrower(from: record.name) == nil
+            unplaced: state.plan?.unplaced(record.name) != nil && state.borrower(from: record.name) == nil
         )
         var judgement = GroupJudgement(
             condition: summary.condition,
@@ -196,8 +188,7 @@ extension StatusReport {
         let (condition, why): (GroupCondition, String) =
             switch record.lastEnd {
             case nil:
-                record.hasCurrent
-                    ? (.starting, "not seen by a leader yet") : (.waiting, "for the leader")
+                record.hasCurrent ? (.starting, "not seen by a leader yet") : (.waiting, "for the leader")
             case let reason?: (record.isGivenUp ? .failed : .stopping, reason.text)
             }
         let isDown = view.agreed.isCaughtUp && !record.hasCurrent
@@ -207,16 +198,12 @@ extension StatusReport {
     }
 
     /// Marks the last view of a running generation as outdated. If rank 0 runs on this node, the node still probes it.
-    private func outdate(
-        _ judgement: inout GroupJudgement, _ record: GroupRecord, _ summary: GroupSummary
-    ) {
+    private func outdate(_ judgement: inout GroupJudgement, _ record: GroupRecord, _ summary: GroupSummary) {
         judgement.availability.nextLaunch = nil
         guard let current = state.current(of: record.name) else { return }
         let age = view.leaderViewAt.map { (now - $0).wholeSeconds } ?? "some time"
         judgement.availability.serving = nil
-        if let own = ownReport[current.shard(.master)],
-            own.state == .ready || own.state == .unresponsive
-        {
+        if let own = ownReport[current.shard(.master)], own.state == .ready || own.state == .unresponsive {
             judgement.availability.serving = own.isHealthy
             judgement.why =
                 own.reason.map { "rank 0 \($0.text)" }

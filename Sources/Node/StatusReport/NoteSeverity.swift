@@ -11,8 +11,7 @@ extension StatusReport {
     /// The most severe notes come first. Those of one severity keep their order.
     var rankedNotes: [ClusterStatus.Note] {
         let all = notes.map { note in
-            var shown = ClusterStatus.Note(
-                severity: note.severity, nodes: note.reporters.map(\.name), text: note.text)
+            var shown = ClusterStatus.Note(severity: note.severity, nodes: note.reporters.map(\.name), text: note.text)
             if case .reported(let reported, _) = note, mayComeFromClients(reported) {
                 shown.severity = .info
                 shown.text = Self.cancelledTransfersText

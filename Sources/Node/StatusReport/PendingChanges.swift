@@ -69,8 +69,7 @@ extension StatusReport {
         guard let new = state.current(of: group), new.stage == .testing else { return false }
         return !state.running.contains {
             $0.role.isEngine && $0.role != new.role && state.canPair(new, $0)
-        }
-            && new.role != .mixed
+        } && new.role != .mixed
     }
 
     /// Nil unless the wanted revision has rolled back a change.
@@ -156,8 +155,6 @@ extension ClusterStatus.Predecessor {
             case .ejected, .withdrawn, .draining: .finishing
             case .loading, .testing, .ended: .stopping
             }
-        self.init(
-            group: old.name.name, generation: old.generation.value, nodes: old.nodes.map(\.name),
-            state: state)
+        self.init(group: old.name.name, generation: old.generation.value, nodes: old.nodes.map(\.name), state: state)
     }
 }

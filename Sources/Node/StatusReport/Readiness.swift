@@ -49,9 +49,7 @@ extension StatusReport {
             let serves = groups.contains {
                 $0.role == group.role && $0.availability.serving != false
             }
-            return (
-                urgency: urgency(group.state), reason: NotReady.group(group, isRoleDown: !serves)
-            )
+            return (urgency: urgency(group.state), reason: NotReady.group(group, isRoleDown: !serves))
         }
         let ofRouters = routers.filter(isMissing).map { router in
             // If the router lacks workers, the reasons above already explain it.
@@ -116,8 +114,7 @@ extension StatusReport {
 
     /// Nil if there is a leader.
     var whyNoLeader: NoLeader? {
-        consensus.hasQuorum
-            ? nil : NoLeader(obstacleToElection, here: view.votersHere, missing: view.missingVoters)
+        consensus.hasQuorum ? nil : NoLeader(obstacleToElection, here: view.votersHere, missing: view.missingVoters)
     }
 
     private var obstacleToElection: NoLeader.Cause {
@@ -143,7 +140,6 @@ extension StatusReport {
 extension ClusterStatus.Group {
     /// Whether a predecessor serves while the next generation starts normally.
     public var isHandingOver: Bool {
-        availability.serving == true && !availability.needsOperator
-            && [.stopping, .waiting, .starting].contains(state)
+        availability.serving == true && !availability.needsOperator && [.stopping, .waiting, .starting].contains(state)
     }
 }

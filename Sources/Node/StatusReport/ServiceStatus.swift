@@ -31,7 +31,8 @@ public struct ServiceStatus: Codable, Hashable, Sendable {
     /// When the next better level is expected, or else why this is not known.
     public var expectedAt: WallTime?
     public var waitsFor: Wait?
-    /// The requests that routers have answered with a server error, or that engines have aborted. Nil before the first plan.
+    /// The requests that routers have answered with a server error, or that engines have aborted. Nil before the first
+    /// plan.
     public var failedRequests: UInt64?
     /// The time without service in the last 30 days, by cause.
     public var downtimeSeconds = NamedValues<Double>([])
@@ -111,10 +112,9 @@ extension StatusReport {
             }
             // The generation ends at `until` if its node or its progress does not return.
             if case .noSpare = summary?.then { return .waits(.decision) }
-            // The limit of a silent host moves with each probe. Such a generation mostly ends when its patience is over.
-            let silent = current.nodes.filter { !view.hostAnswers($0) }.compactMap(
-                absentSince
-            ).min()
+            // The limit of a silent host moves with each probe. Such a generation mostly ends when its patience is
+            // over.
+            let silent = current.nodes.filter { !view.hostAnswers($0) }.compactMap(absentSince).min()
             if current.hasServed, let since = silent.flatMap(view.wall(at:)) {
                 return .at(max(wall, since + state.patience(of: record.name)))
             }

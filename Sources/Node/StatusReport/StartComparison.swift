@@ -42,8 +42,7 @@ public struct StartComparison: Codable, Hashable, Sendable {
     /// The time from the launch to the first phase in the log. Python imports SGLang, and SGLang starts its processes.
     public static let imports = "imports"
     /// All phases in their order.
-    public static let phases =
-        [imports] + LoadingProgress.Phase.allCases.filter { $0 != .ready }.map(\.rawValue)
+    public static let phases = [imports] + LoadingProgress.Phase.allCases.filter { $0 != .ready }.map(\.rawValue)
 
     public init() {}
 
@@ -72,8 +71,7 @@ public struct StartComparison: Codable, Hashable, Sendable {
                     return nil
                 }
                 return SlowNode(
-                    node: start.node, generation: start.generation, phase: phase, seconds: own,
-                    usualSeconds: usual)
+                    node: start.node, generation: start.generation, phase: phase, seconds: own, usualSeconds: usual)
             }
         }
         return slow(in: imports) { $0.seconds(in: meeting.rawValue) != nil }

@@ -45,8 +45,7 @@ extension StatusReport {
     var notes: [StatusNote] {
         let unasked = state.unasked.filter { absentSince($0) != nil }
         let single: [StatusNote?] = [
-            state.deployment == nil
-                ? .unagreed(profile: configuration.deployment.profile.name, on: local) : nil,
+            state.deployment == nil ? .unagreed(profile: configuration.deployment.profile.name, on: local) : nil,
             pause.map { .paused($0) }, fallback, undone.map { .undone($0) },
             rollout.map { .rollout($0) }, differingFiles,
             unasked.isEmpty ? nil : .unasked(unasked),
@@ -59,8 +58,7 @@ extension StatusReport {
     }
 
     private var fallback: StatusNote? {
-        guard let status = fallbackStatus, let running = state.deployment
-        else { return nil }
+        guard let status = fallbackStatus, let running = state.deployment else { return nil }
         return .fallback(profile: running.profile.name, status)
     }
 
@@ -73,8 +71,7 @@ extension StatusReport {
         let sharing = running.filter { $0.pairing.rule?.sharesStore == true }.map(\.name)
         let others = running.filter { $0.pairing.rule?.sharesStore == false }.map(\.name)
         return mismatches.uniqued.map { .transferMismatch($0) }
-            + (sharing.isEmpty || others.isEmpty
-                ? [] : [.mixedMemFabric(sharing: sharing, others: others)])
+            + (sharing.isEmpty || others.isEmpty ? [] : [.mixedMemFabric(sharing: sharing, others: others)])
     }
 
     func notes(of node: NodeID) -> [NodeNote] { report(of: node)?.notes ?? [] }
@@ -87,9 +84,7 @@ extension StatusReport {
                 .map { (node: node, note: $0) }
         }
         return (files.first { $0.node == local } ?? files.first).map {
-            .differingFiles(
-                files.map(\.node), revision: state.wantedRevision?.number ?? 0, $0.note, of: $0.node
-            )
+            .differingFiles(files.map(\.node), revision: state.wantedRevision?.number ?? 0, $0.note, of: $0.node)
         }
     }
 
@@ -114,9 +109,7 @@ extension StatusReport {
             let findings = leaderView.groups.filter { effect != .risk || $0.condition != .ready }
                 .flatMap(\.gate).filter { $0.effect == effect }
             return findings.grouped(by: \.text).map { text, alike in
-                StatusNote.gate(
-                    evidence: text, effect,
-                    on: alike.compactMap(\.node).uniqued)
+                StatusNote.gate(evidence: text, effect, on: alike.compactMap(\.node).uniqued)
             }
         }
     }

@@ -70,8 +70,7 @@ struct StatusReport: NodePart {
                 plan: plan, previous: view.agreed.previousPlan,
                 candidates: members.map {
                     $0.candidate(
-                        state.cordon(of: $0.node)?.isDraining == true
-                            ? .draining : state.eligibility(of: $0.node)
+                        state.cordon(of: $0.node)?.isDraining == true ? .draining : state.eligibility(of: $0.node)
                     )
                 })
         }
@@ -89,8 +88,7 @@ struct StatusReport: NodePart {
                 cordon: cordonState(of: node.node), isSpare: spares.contains(node.node),
                 taints: state.taints(of: node.node, at: wall).map(ClusterStatus.Taint.init),
                 inventory: member.flatMap { InventoryDigest($0.metadata) },
-                cachedWeights: hasCurrentReport(of: node.node)
-                    ? report(of: node.node)?.loads.weights : nil)
+                cachedWeights: hasCurrentReport(of: node.node) ? report(of: node.node)?.loads.weights : nil)
         }
     }
 

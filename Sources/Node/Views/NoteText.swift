@@ -62,7 +62,10 @@ extension NodeNote {
         case .notAllowed(let refusal): "no engine can start: \(refusal.text)"
         case .fixedWorkers(let shard): "\(shard.group) restarts when its workers change"
         case .openBreaker(let router, let worker, let http):
-            "\(router): requests to \(worker) at \(http) have failed, so its circuit breaker is open; see `glm-agent logs \(worker)/0`"
+            """
+            \(router): requests to \(worker) at \(http) have failed, so its circuit breaker is open; \
+            see `glm-agent logs \(worker)/0`
+            """
         case .unregisteredWorker(let router, let worker, let http):
             "\(router): \(worker) serves at http://\(http), but is not registered; see `glm-agent logs \(router)`"
         case .routerWarning(let router, let warning): "\(router): \(warning)"
@@ -121,9 +124,7 @@ extension NodeNote {
             + "; run `glm-agent apply` again, or make the files the same and restart the agents"
     }
 
-    private static func text(of kind: String, _ line: String, _ frame: String?, _ count: Int)
-        -> String
-    {
+    private static func text(of kind: String, _ line: String, _ frame: String?, _ count: Int) -> String {
         let often = count == 1 ? "once" : "\(count) times"
         // A reader who may not see the logs gets no line.
         return "\(FailureKind.named(kind).title), \(often)\(line.isEmpty ? "" : ": \(line)")"

@@ -24,23 +24,19 @@ extension Refusal {
         case .raft(let refusal): refusal.description
         case .unknownName(let noun, let name, let known):
             // The search for a similar name is slow, so another node must not choose its size.
-            unknown(
-                noun.rawValue, name.shortened(to: 100),
-                known: known.prefix(1000).map { $0.shortened(to: 100) })
+            unknown(noun.rawValue, name.shortened(to: 100), known: known.prefix(1000).map { $0.shortened(to: 100) })
         case .outside(let outside): outside.text
         case .noLeader(let why): "no leader is known: \(why?.text ?? "it has just gone")"
         case .deposed(let mayBeAgreed):
             "another leader took over" + (mayBeAgreed ? "; it may be agreed" : "")
         case .forming(let nodes):
-            "the cluster is still forming, and accepts no order yet"
-                + nodes.names(after: "; it waits for ")
+            "the cluster is still forming, and accepts no order yet" + nodes.names(after: "; it waits for ")
         case .stopping: "this agent is stopping"
         case .silent(let node, _): "\(node): \(textBesideNode)"
         case .noAnswer(let node, _): "\(node) \(textBesideNode)"
         case .noMajority(let missing, let isOrder):
             "not \(isOrder ? "committed" : "confirmed") in time: "
-                + (missing.isEmpty
-                    ? "the voters are slow to answer" : "\(missing.names) do not answer")
+                + (missing.isEmpty ? "the voters are slow to answer" : "\(missing.names) do not answer")
                 + (isOrder ? Self.mayBeDone : "")
         case .tooManyQuestions(let node): "too many questions of \(node) are open"
         case .tooLarge(let bytes, let limit):
@@ -126,7 +122,10 @@ extension Refusal {
 extension OutsideCluster {
     var text: String {
         let add =
-            "with `glm-agent apply` and a file that lists it, or with `glm-agent members join-token \(node) \(address ?? "ADDRESS")`"
+            """
+            with `glm-agent apply` and a file that lists it, \
+            or with `glm-agent members join-token \(node) \(address ?? "ADDRESS")`
+            """
         return wasRemoved
             ? "this node was removed from the cluster: stop its agent for good "
                 + "(systemctl disable --now glm-agent), or take it in again, \(add)"

@@ -50,8 +50,7 @@ extension ServiceStatus {
     /// For example `7 min by a lost node, 6 min by a failure`.
     private func downtimes(planned: Bool) -> String {
         downtimeSeconds.elements.compactMap { entry in
-            guard let cause = Service.Cause(rawValue: entry.name), cause.isPlanned == planned,
-                entry.value >= 1
+            guard let cause = Service.Cause(rawValue: entry.name), cause.isPlanned == planned, entry.value >= 1
             else { return nil }
             return "\(shortDuration(.seconds(entry.value))) by \(cause.text)"
         }.joined(separator: ", ")

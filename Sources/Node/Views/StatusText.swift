@@ -78,7 +78,8 @@ extension StatusNote {
         case .rollout(let rollout): rollout.text
         case .undone(let change): "\(change.text); more: glm-agent why \(change.group)"
         case .fallback(let profile, let fallback):
-            "the fallback \(profile) runs, because \(fallback.wantedProfile) did not fit or kept failing on the usable nodes. "
+            "the fallback \(profile) runs, because \(fallback.wantedProfile) did not fit or kept failing on "
+                + "the usable nodes. "
                 + fallback.returnText
         case .paused(let pause): pause.text
         case .transferMismatch(let mismatch): "\(mismatch.evidence): \(mismatch.remedy)"
@@ -122,12 +123,12 @@ extension ClusterStatus.Fallback {
             "apply your file again, or run `glm-agent apply --revision \(wantedRevision)`; this interrupts the service"
         if isManual { return "`fallback_return` is manual. When enough nodes work, \(order)" }
         guard let earliestReturn, let latestReturn else {
-            return
-                "It returns by itself when enough nodes work and have no cordon, and nothing is stopped or paused"
+            return "It returns by itself when enough nodes work and have no cordon, and nothing is stopped or paused"
         }
         return
             "Its return begins in the first minute without requests after \(earliestReturn.secondText), "
-            + "and at \(latestReturn.secondText) at the latest. New requests then fail until the running ones and one load have ended. "
+            + "and at \(latestReturn.secondText) at the latest. "
+            + "New requests then fail until the running ones and one load have ended. "
             + "To return now, \(order)"
     }
 }
@@ -135,8 +136,7 @@ extension ClusterStatus.Fallback {
 extension ClusterStatus.Pause {
     public var text: String {
         let end = until?.secondText ?? "`glm-agent resume`"
-        let steps =
-            wouldDo.isEmpty ? "" : ". The leader would now \(wouldDo.joined(separator: "; "))"
+        let steps = wouldDo.isEmpty ? "" : ". The leader would now \(wouldDo.joined(separator: "; "))"
         return "\(by ?? "an operator") has paused all repairs until \(end)\(steps)"
     }
 }
@@ -164,8 +164,7 @@ extension RolloutProgress {
     fileprivate var text: String {
         let names = pending.map(\.name).joined(separator: ", ")
         guard let wait, isHalted else {
-            return "a change is under way for \(names)"
-                + (wait.map { "; it waits \($0.text)" } ?? "")
+            return "a change is under way for \(names)" + (wait.map { "; it waits \($0.text)" } ?? "")
         }
         return "the change of \(names) has stopped: \(wait.text)"
     }
@@ -178,7 +177,10 @@ extension RolloutProgress.Wait {
             "until \(group) can start with it (\(finding.node.map { "\($0): " } ?? "")\(finding.text))"
         case .service(let group): "until \(group) serves"
         case .nodes(let group, .interruption):
-            "\(group) can be replaced only with an interruption. Free nodes for it, or accept that: glm-agent restart \(group) --yes"
+            """
+            \(group) can be replaced only with an interruption. \
+            Free nodes for it, or accept that: glm-agent restart \(group) --yes
+            """
         case .nodes(let group, let wait):
             "\(group) waits \(wait.text). Add or uncordon a node, or drain with --force"
         case .failure(let group, let reason):
@@ -207,13 +209,13 @@ extension StatusReport {
 
     static func suspectedRequestText(crashes: Int) -> String {
         "\(crashes) engines have crashed in the same way while they served, so a request may be the cause. "
-            + "To capture it, add `--crash-dump-folder DIRECTORY` to the arguments of this role, and the flag to `allow.settings`. "
+            + "To capture it, add `--crash-dump-folder DIRECTORY` to the arguments of this role, "
+            + "and the flag to `allow.settings`. "
             + "SGLang then saves the requests of the last five minutes at a crash. They contain the prompts of users."
     }
 
     func missingReportText(of node: NodeID) -> String {
-        absentSince(node) == nil
-            ? "no report from the agent of \(node) yet" : "the agent of \(node) is out of reach"
+        absentSince(node) == nil ? "no report from the agent of \(node) yet" : "the agent of \(node) is out of reach"
     }
 }
 
@@ -222,8 +224,6 @@ extension ClusterStatus.Maintenance {
         let parts = [("drained", drained), ("stopped", stopped)].filter { !$1.isEmpty }
             .map { "; \($0): \($1.joined(separator: ", "))" }
         return "\(done.count) of \(nodes.count) nodes are done" + parts.joined()
-            + (isRunning
-                ? ""
-                : ". It has stopped early. Repeat the command, or end it: glm-agent maintain --cancel")
+            + (isRunning ? "" : ". It has stopped early. Repeat the command, or end it: glm-agent maintain --cancel")
     }
 }

@@ -77,30 +77,24 @@ struct HostPlanner {
             sources: deployment.profile.source,
             shards: shards,
             floatingAddress: deployment.endpoint?.address,
-            engines: own.isEmpty
-                ? plannedShards(of: examples, as: .master, dialect: dialect).map(\.spec) : own,
+            engines: own.isEmpty ? plannedShards(of: examples, as: .master, dialect: dialect).map(\.spec) : own,
             hasPreflight: deployment.engine.isSGLang && deployment.policy.hasPreflight
                 && deployment.policy.launchGate != .off,
             searchPaths: own.first?.environment.searchPaths ?? deployment.profile.searchPaths)
     }
 
     private func plannedShards(
-        of groups: [Assignment], as rank: NodeRank? = nil,
-        dialect: (LaunchSpec, EngineKind) -> Dialect?
-    )
-        -> [ShardOfPlan]
-    {
+        of groups: [Assignment], as rank: NodeRank? = nil, dialect: (LaunchSpec, EngineKind) -> Dialect?
+    ) -> [ShardOfPlan] {
         let profile = deployment.profile
         return groups.compactMap { planned in
-            guard let rank = rank ?? planned.rank(of: local), profile.hasCommand(for: planned)
-            else {
+            guard let rank = rank ?? planned.rank(of: local), profile.hasCommand(for: planned) else {
                 return nil
             }
             let generation = self.generation(planned)
             let group = planned.launched(in: generation, of: profile)
             var spec = LaunchSpec.make(
-                profile: profile, modelPath: deployment.modelPath, group: group, rank: rank,
-                interface: interface)
+                profile: profile, modelPath: deployment.modelPath, group: group, rank: rank, interface: interface)
             var refusal: String?
             do throws(DialectRefusal) {
                 spec = try LaunchSpec.make(
@@ -109,8 +103,7 @@ struct HostPlanner {
             } catch {
                 refusal = "\(error)"
             }
-            let ports = PortMap(
-                profile: profile, group: group, rank: rank, generation: generation)
+            let ports = PortMap(profile: profile, group: group, rank: rank, generation: generation)
             return ShardOfPlan(
                 name: group.role.isEngine ? "\(group.name)/\(rank)" : group.name.name, spec: spec,
                 endpoints: ports.mustBeFree,
@@ -157,17 +150,14 @@ extension Worker {
     func nextShard(of group: Assignment, _ rank: NodeRank) -> ShardID {
         let record = state.record(of: group.name)
         return ShardID(
-            group: group.name,
-            generation: record.hasCurrent ? record.generation : record.nextGeneration,
-            rank: rank)
+            group: group.name, generation: record.hasCurrent ? record.generation : record.nextGeneration, rank: rank)
     }
 }
 
 extension PortRange {
     /// Nil if the numbers are not valid ports.
     fileprivate init?(_ ports: ClosedRange<Int>) {
-        guard let first = UInt16(exactly: ports.lowerBound),
-            let last = UInt16(exactly: ports.upperBound)
+        guard let first = UInt16(exactly: ports.lowerBound), let last = UInt16(exactly: ports.upperBound)
         else { return nil }
         self.init(first: first, last: last)
     }

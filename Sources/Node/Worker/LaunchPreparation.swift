@@ -19,8 +19,7 @@ extension Worker {
         let spec = LaunchSpec.make(
             profile: profile, modelPath: deployment.modelPath, group: group, rank: shard.rank,
             interface: configuration.interface)
-        let ports = PortMap(
-            profile: profile, group: group, rank: shard.rank, generation: shard.generation)
+        let ports = PortMap(profile: profile, group: group, rank: shard.rank, generation: shard.generation)
         let request = LaunchRequest(
             spec: spec, engine: deployment.engine, endpoints: ports.mustBeFree,
             keyFile: group.role == .router ? profile.routerKeyFile : nil)
@@ -51,8 +50,7 @@ extension Worker {
         if software.dialect == nil, let agreed { software.sglang = .known(agreed.description) }
         if let doubt = software.doubt { log(.warning, "\(shard): \(doubt)") }
         let isRehearsal = deployment.engine == .rehearsal
-        let router =
-            isRehearsal && group.role == .router ? Self.rehearsedRouter : software.router?.value
+        let router = isRehearsal && group.role == .router ? Self.rehearsedRouter : software.router?.value
         do throws(DialectRefusal) {
             var profile = deployment.profile.withPorts(of: group)
             if let router { profile = try profile.withRouter(router) }
@@ -62,10 +60,7 @@ extension Worker {
                 workers: state.instance(shard.id)?.workers ?? [])
             if software.breaksWithMetrics == true, profile.addsMetrics(to: group.role) {
                 spec.argv.removeAll { $0 == Profile.metricsFlag }
-                log(
-                    .warning,
-                    "\(shard) is launched without \(Profile.metricsFlag), which breaks the installed SGLang"
-                )
+                log(.warning, "\(shard) is launched without \(Profile.metricsFlag), which breaks the installed SGLang")
             }
             if isRehearsal { spec.selectRehearsedVersion(of: profile) }
             if group.role == .router, let address = deployment.endpoint?.address {
@@ -76,9 +71,7 @@ extension Worker {
                 ?? software.router?.value?.joined(separator: " "), !spec.translations.isEmpty
             {
                 let changes = spec.translations.map(\.summary).joined(separator: "; ")
-                log(
-                    .info,
-                    "\(shard) is launched with arguments translated for \(program): \(changes)")
+                log(.info, "\(shard) is launched with arguments translated for \(program): \(changes)")
             }
             drive(shard, .prepared(obstacle: nil))
             actions.append(.launch(shard, spec, deployment.engine))

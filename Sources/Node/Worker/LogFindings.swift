@@ -27,8 +27,7 @@ struct ShardFindings: Equatable, Sendable {
 extension Worker {
     /// The log of a shard has a new finding. `found` contains all its findings.
     mutating func logFound(_ found: [LogFinding], in shard: ShardID) {
-        guard shard.generation >= state.record(of: shard.group).generation,
-            logFindings[shard]?.inLog ?? [] != found
+        guard shard.generation >= state.record(of: shard.group).generation, logFindings[shard]?.inLog ?? [] != found
         else { return }
         logFindings[shard, default: ShardFindings()].inLog = found
     }
@@ -37,12 +36,10 @@ extension Worker {
     /// stopped or stuck.
     mutating func foundProcesses(of shard: ShardID, blockedBefore: BlockedProcesses?) {
         guard let report = shards[shard]?.report else { return }
-        if report.state == .unresponsive, let reason = report.reason,
-            let ended = report.endedAt?.microsecondsSinceEpoch
+        if report.state == .unresponsive, let reason = report.reason, let ended = report.endedAt?.microsecondsSinceEpoch
         {
             logFindings[shard, default: ShardFindings()].lost = LogFinding(
-                kind: FailureKind.schedulerLost.id, line: reason.text,
-                time: TimeSpan(earliest: ended, latest: ended))
+                kind: FailureKind.schedulerLost.id, line: reason.text, time: TimeSpan(earliest: ended, latest: ended))
         }
         guard report.blocked != blockedBefore else { return }
         let latest = EndTime(wall).microsecondsSinceEpoch
@@ -58,13 +55,10 @@ extension Worker {
 
     /// Records the end of a process as a finding. It may be the only finding of a rank.
     mutating func foundEnd(of shard: ShardID) {
-        guard let report = shards[shard]?.report,
-            report.state.isOver, let reason = report.reason
-        else { return }
+        guard let report = shards[shard]?.report, report.state.isOver, let reason = report.reason else { return }
         let ended = (report.endedAt ?? EndTime(report.since)).microsecondsSinceEpoch
         logFindings[shard, default: ShardFindings()].end = LogFinding(
-            kind: reason.failureKind.id, line: reason.text,
-            time: TimeSpan(earliest: ended, latest: ended))
+            kind: reason.failureKind.id, line: reason.text, time: TimeSpan(earliest: ended, latest: ended))
     }
 
     // MARK: - Errors of shards that serve
@@ -80,9 +74,7 @@ extension Worker {
                 latest.id == shard.id,
                 let since = latest.servesSince.map({ EndTime($0).microsecondsSinceEpoch })
             else { return nil }
-            let limit = max(
-                EndTime(wall).microsecondsSinceEpoch - Self.errorNote.time,
-                lastStart(besides: shard.group))
+            let limit = max(EndTime(wall).microsecondsSinceEpoch - Self.errorNote.time, lastStart(besides: shard.group))
             let recent = (logFindings[shard]?.inLog ?? []).filter {
                 // A router calls itself ready before it has workers, and until then it logs each probe as an error.
                 let isInService =
@@ -108,8 +100,8 @@ extension Worker {
         }
     }
 
-    /// When another group of engines last began to serve, in microseconds. Requests fail while a group is away, so
-    /// the errors before that time are over.
+    /// When another group of engines last began to serve, in microseconds. Requests fail while a group is away, so the
+    /// errors before that time are over.
     private func lastStart(besides group: GroupName) -> Int64 {
         state.instances.filter { $0.name != group && $0.role.isEngine }
             .compactMap { $0.servesSince.map { EndTime($0).microsecondsSinceEpoch } }.max() ?? .min

@@ -47,9 +47,7 @@ extension Worker {
             messages.append(.findings(findings))
         }
         let leads = view.leader?.node == local
-        if let inventory, leads || inventoryDue <= now,
-            sentInventory.isNew(inventory, to: view.leader, at: now)
-        {
+        if let inventory, leads || inventoryDue <= now, sentInventory.isNew(inventory, to: view.leader, at: now) {
             messages.append(.inventory(inventory))
             if !leads { inventoryDue = now + Self.inventoryPause }
         }
@@ -74,8 +72,8 @@ extension Worker {
     /// When to send the next message to the leader even if nothing changes.
     var reportDeadline: Instant { min(sentReport.due, sentFindings.due) }
 
-    /// The findings of all shards. They are sent even if there are none, because the message also tells which
-    /// commands this node reads.
+    /// The findings of all shards. They are sent even if there are none, because the message also tells which commands
+    /// this node reads.
     var currentFindings: NodeLogFindings {
         NodeLogFindings(
             node: local,
@@ -108,9 +106,7 @@ extension Worker {
     mutating func inventoried(_ document: Document) {
         let bytes = document.sizeBytes
         guard bytes <= SentInventory.limitBytes else {
-            log(
-                .warning,
-                "the inventory of this node is too long to be sent to the leader (\(bytes) bytes)")
+            log(.warning, "the inventory of this node is too long to be sent to the leader (\(bytes) bytes)")
             return
         }
 

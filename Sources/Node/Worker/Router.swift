@@ -64,15 +64,13 @@ extension Worker {
         let serving = kept.filter(isServing).map(\.assignment).map(PlannedWorker.init).map {
             RouterWorker(url: $0.url, role: $0.role, bootstrapPort: $0.bootstrapPort)
         }
-        let gone: StaleWorkers =
-            knowsAllWorkers ? .allExcept(urls(kept)) : .only(urls(engines).subtracting(urls(kept)))
+        let gone: StaleWorkers = knowsAllWorkers ? .allExcept(urls(kept)) : .only(urls(engines).subtracting(urls(kept)))
         let incompatible = urls(
             state.retired.filter { old in kept.contains { !state.canPair(old, $0) } }
         ).subtracting(urls(kept))
         for shard in running.sorted() {
             guard let http = launchedGroup(of: shard)?.http else { continue }
-            var router =
-                routers[shard] ?? RunningRouter(http: http, machine: RouterMachine(at: now))
+            var router = routers[shard] ?? RunningRouter(http: http, machine: RouterMachine(at: now))
             router.machine.want(serving: serving, gone: gone, incompatible: incompatible, at: now)
             if let call = router.machine.tick(at: now) {
                 actions.append(.callRouter(shard, http, call))
@@ -81,8 +79,8 @@ extension Worker {
         }
     }
 
-    /// The serving groups that the router here must not use. Without any group of a role it gives up the floating address,
-    /// which helps only if there is another router.
+    /// The serving groups that the router here must not use. Without any group of a role it gives up the floating
+    /// address, which helps only if there is another router.
     var unreachableWorkers: [Instance] {
         guard !reach.misses.isEmpty, !routers.isEmpty else { return [] }
         let serving = state.instances.filter { $0.takesTraffic && summary(of: $0)?.answers == .yes }
@@ -90,16 +88,14 @@ extension Worker {
         let hasOtherRouter = reached.contains { $0.role == .router && !$0.has(local) }
         return serving.filter { worker in
             let misses = reach.misses[worker.assignment.http] ?? 0
-            return reached.contains { $0.role == worker.role }
-                ? misses >= 2 : misses >= 5 && hasOtherRouter
+            return reached.contains { $0.role == worker.role } ? misses >= 2 : misses >= 5 && hasOtherRouter
         }
     }
 
     /// Whether every engine that runs is in the state. A group that was never launched may have an engine whose launch
     /// was lost with the disks of nodes.
     private var knowsAllWorkers: Bool {
-        view.agreed.isCaughtUp
-            && state.plan?.names.allSatisfy { state.record(of: $0).generation != .none } == true
+        view.agreed.isCaughtUp && state.plan?.names.allSatisfy { state.record(of: $0).generation != .none } == true
     }
 
     private func isServing(_ instance: Instance) -> Bool {
@@ -132,17 +128,13 @@ extension Worker {
         for worker in instance.workers {
             if admits[worker.url] == false {
                 notes.append(.openBreaker(router: shard.group, worker: worker.group, worker.http))
-            } else if admits[worker.url] == nil,
-                state.current(of: worker.group).map(isServing) ?? false
-            {
-                notes.append(
-                    .unregisteredWorker(router: shard.group, worker: worker.group, worker.http))
+            } else if admits[worker.url] == nil, state.current(of: worker.group).map(isServing) ?? false {
+                notes.append(.unregisteredWorker(router: shard.group, worker: worker.group, worker.http))
             }
         }
         // The launch has already reported a profile that cannot be translated.
         if let program = SGLang.known.routers.last(where: \.hasFixedWorkers),
-            let profile = try? state.deployment(ofRevision: instance.revision)?.profile.withRouter(
-                program.command)
+            let profile = try? state.deployment(ofRevision: instance.revision)?.profile.withRouter(program.command)
         {
             notes += profile.routerWarnings.map { .routerWarning(router: shard.group, $0) }
         }

@@ -45,8 +45,8 @@ extension Worker {
         }
     }
 
-    /// How long a shard may take to end. Only rank 0 of a predecessor that ends as planned finishes its requests. After a
-    /// failure, an engine would wait in vain for its requests, and the next load waits for its devices.
+    /// How long a shard may take to end. Only rank 0 of a predecessor that ends as planned finishes its requests. After
+    /// a failure, an engine would wait in vain for its requests, and the next load waits for its devices.
     func grace(of shard: ShardID) -> Duration {
         guard let instance = state.instance(shard.id), let cause = instance.endReason else {
             return timing.stopGrace
@@ -55,25 +55,22 @@ extension Worker {
         let short = min(timing.stopGrace, .seconds(3))
         if instance.isDraining, shard.rank == .master {
             let isUnplanned = isDown && state.service.current?.cause?.isPlanned == false
-            return hasLostNode(instance) || isUnplanned && state.delaysService(instance)
-                ? short : timing.drainTimeout
+            return hasLostNode(instance) || isUnplanned && state.delaysService(instance) ? short : timing.drainTimeout
         }
         let givesWay = [.planChanged, .dependency].contains(cause.kind) && isDown
-        let isBroken =
-            !cause.leavesEngineHealthy && (cause.kind == .nodeLost || instance.servesSince != nil)
+        let isBroken = !cause.leavesEngineHealthy && (cause.kind == .nodeLost || instance.servesSince != nil)
         return isBroken || givesWay ? short : timing.stopGrace
     }
 
     private func hasLostNode(_ instance: Instance) -> Bool {
         instance.nodes.contains { node in
-            !view.hostAnswers(node)
-                && absentSince(node).map { now - $0 >= timing.stableView } == true
+            !view.hostAnswers(node) && absentSince(node).map { now - $0 >= timing.stableView } == true
         }
     }
 
     /// Whether an unwanted shard may be ended. The record on disk may be older than the shard, or the record of its
-    /// launch may be lost. Therefore only the agreed end of its own generation or a newer generation ends it, and only if
-    /// this node can read all rows that may say otherwise.
+    /// launch may be lost. Therefore only the agreed end of its own generation or a newer generation ends it, and only
+    /// if this node can read all rows that may say otherwise.
     private func mayEnd(_ shard: ShardID) -> Bool {
         if view.isFenced(shard) { return true }
         if formerCluster(of: shard) != nil { return state.cordon(of: local)?.isDraining == true }
@@ -89,8 +86,7 @@ extension Worker {
             // A shard becomes known when it begins, or when its shim from an earlier run of this agent reports.
             switch input {
             case .begin, .adopted, .exited, .stopped:
-                shards[shard] = ShardMachine(
-                    shard: shard, policy: supervision, wall: wall)
+                shards[shard] = ShardMachine(shard: shard, policy: supervision, wall: wall)
             default: return
             }
         }

@@ -65,9 +65,7 @@ extension ReplicatedState {
         }
         // The event list has dropped the event.
         if let time = instance(id)?.servesSince { return .init(.served, at: time) }
-        let isOver =
-            record(of: id.group).lastGeneration >= id.generation
-            && !(instance(id)?.isRunning ?? false)
+        let isOver = record(of: id.group).lastGeneration >= id.generation && !(instance(id)?.isRunning ?? false)
         return isOver ? .init(.failed, at: now) : nil
     }
 }

@@ -61,7 +61,6 @@ extension Worker {
         guard let report = view.reportOfMaster(on: node) else { return false }
         let master = ShardID(group: shard.group, generation: shard.generation, rank: .master)
         // A node without this shard will not start it either if it has applied the end of the generation.
-        return report[master]?.state.isOver
-            ?? (report.applied >= view.agreed.endings[shard.group] ?? .zero)
+        return report[master]?.state.isOver ?? (report.applied >= view.agreed.endings[shard.group] ?? .zero)
     }
 }

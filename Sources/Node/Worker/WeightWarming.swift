@@ -25,8 +25,7 @@ extension Worker {
         guard !groups.contains(where: { $0.rank(of: local) != nil }),
             !shards.keys.contains(where: { $0.group.role?.isEngine == true })
         else { return nil }
-        return WeightWarming(
-            modelPath: deployment.modelPath, isPaused: running.contains { !$0.hasServed })
+        return WeightWarming(modelPath: deployment.modelPath, isPaused: running.contains { !$0.hasServed })
     }
 }
 

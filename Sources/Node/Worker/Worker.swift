@@ -57,9 +57,7 @@ struct Worker: NodePart, Sendable {
 
     /// Handles an input for the worker, and starts or ends shards to match the agreed state.
     /// - Returns: the messages for the leader.
-    mutating func step(
-        _ input: NodeInput, seeing view: NodeView, into actions: inout [NodeAction]
-    ) -> [WireMessage] {
+    mutating func step(_ input: NodeInput, seeing view: NodeView, into actions: inout [NodeAction]) -> [WireMessage] {
         self.view = view
         if state.deployment != checked?.deployment { checkDeployment() }
         handle(input)
@@ -75,8 +73,8 @@ struct Worker: NodePart, Sendable {
         return messages
     }
 
-    /// The agreed deployment. Nil if there is none, or if this node's file does not allow it. Everything that this
-    /// node starts comes from this value.
+    /// The agreed deployment. Nil if there is none, or if this node's file does not allow it. Everything that this node
+    /// starts comes from this value.
     var deployment: Deployment? { checked?.refusal == nil ? checked?.deployment : nil }
 
     /// The deployment of a revision. Nil if it is not known, or if this node's file does not allow it.

@@ -14,9 +14,7 @@ public struct Backoff: Hashable, Sendable {
     }
 
     /// The delay before attempt number `attempt`, counted from 1; attempt 0 does not wait.
-    public func delay(
-        attempt: Int, using generator: inout SeededGenerator
-    ) -> Duration {
+    public func delay(attempt: Int, using generator: inout SeededGenerator) -> Duration {
         guard attempt > 0 else { return .zero }
         var delay = initial
         for _ in 1..<min(attempt, 128) where delay < limit {

@@ -55,8 +55,7 @@ extension [NamedValue] {
     /// stand in a command line.
     public var searchPaths: [NamedValue] {
         filter {
-            ($0.inherits || ["PATH", "PYTHONPATH", "LD_LIBRARY_PATH"].contains($0.name))
-                && !$0.name.isSecretName
+            ($0.inherits || ["PATH", "PYTHONPATH", "LD_LIBRARY_PATH"].contains($0.name)) && !$0.name.isSecretName
         }
     }
 

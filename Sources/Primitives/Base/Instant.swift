@@ -75,8 +75,7 @@ public struct WallTime: Hashable, Comparable, Sendable {
     public static func + (time: WallTime, duration: Duration) -> WallTime {
         let milliseconds = duration.nanoseconds / 1_000_000
         let (sum, overflows) = time.millisecondsSinceEpoch.addingReportingOverflow(milliseconds)
-        return WallTime(
-            millisecondsSinceEpoch: overflows ? (milliseconds < 0 ? .min : .max) : sum)
+        return WallTime(millisecondsSinceEpoch: overflows ? (milliseconds < 0 ? .min : .max) : sum)
     }
 
     public static func - (later: WallTime, earlier: WallTime) -> Duration {
@@ -97,14 +96,11 @@ public struct WallTime: Hashable, Comparable, Sendable {
     }
 
     /// The proleptic Gregorian date of a day, by counting 400-year eras from 0000-03-01.
-    private static func civilDate(
-        daysSinceEpoch: Int64
-    ) -> (year: Int64, month: Int64, day: Int64) {
+    private static func civilDate(daysSinceEpoch: Int64) -> (year: Int64, month: Int64, day: Int64) {
         let shifted = daysSinceEpoch + 719_468
         let era = shifted.flooredQuotient(146_097)
         let dayOfEra = shifted - era * 146_097
-        let yearOfEra =
-            (dayOfEra - dayOfEra / 1460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
+        let yearOfEra = (dayOfEra - dayOfEra / 1460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
         let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
         let shiftedMonth = (5 * dayOfYear + 2) / 153
         let day = dayOfYear - (153 * shiftedMonth + 2) / 5 + 1
@@ -124,8 +120,7 @@ extension WallTime {
     /// Reads `2026-11-24T19:05:28.120Z`, the format of ``description``. Returns nil for any other format.
     public init?(text: String) {
         let numbers = text.split { !$0.isASCII || !$0.isNumber }.compactMap { Int64($0) }
-        guard text.hasSuffix("Z"), numbers.count == 7, numbers.allSatisfy({ $0 <= 9999 }),
-            (1...12).contains(numbers[1])
+        guard text.hasSuffix("Z"), numbers.count == 7, numbers.allSatisfy({ $0 <= 9999 }), (1...12).contains(numbers[1])
         else {
             return nil
         }
@@ -138,8 +133,7 @@ extension WallTime {
     public static func daysSinceEpoch(year: Int64, month: Int64, day: Int64) -> Int64 {
         // Counts the days since 0000-03-01. A year that starts in March has its leap day at the end.
         let (year, month) = month > 2 ? (year, month) : (year - 1, month + 12)
-        return 365 * year + year / 4 - year / 100 + year / 400 + (153 * (month - 3) + 2) / 5 + day
-            - 1 - 719_468
+        return 365 * year + year / 4 - year / 100 + year / 400 + (153 * (month - 3) + 2) / 5 + day - 1 - 719_468
     }
 }
 

@@ -88,8 +88,7 @@ extension CodingKey {
     var memberName: String {
         // Bytes are much faster than characters, and the test for the protocol is slow.
         let (text, capitals) = (stringValue, UInt8(ascii: "A")...UInt8(ascii: "Z"))
-        guard text.utf8.contains(where: { capitals.contains($0) }), !(self is any VerbatimKey)
-        else { return text }
+        guard text.utf8.contains(where: { capitals.contains($0) }), !(self is any VerbatimKey) else { return text }
         var name: [UInt8] = []
         name.reserveCapacity(2 * text.utf8.count)
         var wasUpper = true
@@ -199,9 +198,7 @@ private struct JSONMemberWriter<Key: CodingKey>: KeyedEncodingContainerProtocol 
     func encodeIfPresent(_ v: UInt64?, forKey k: Key) throws { try write(v, k) }
 
     /// The compiler calls this for the case of an enum with data.
-    func nestedContainer<Other: CodingKey>(
-        keyedBy type: Other.Type, forKey key: Key
-    ) -> KeyedEncodingContainer<Other> {
+    func nestedContainer<Other: CodingKey>(keyedBy type: Other.Type, forKey key: Key) -> KeyedEncodingContainer<Other> {
         let data = JSONWriter()
         writer.choice = (key.stringValue, data)
         return data.container(keyedBy: type)

@@ -72,9 +72,7 @@ private struct JSONParser {
         }
     }
 
-    private mutating func literal(
-        _ text: String, _ value: JSONValue
-    ) throws(JSONError) -> JSONValue {
+    private mutating func literal(_ text: String, _ value: JSONValue) throws(JSONError) -> JSONValue {
         guard bytes[offset...].starts(with: text.utf8) else { throw failure("expected \(text)") }
         offset += text.utf8.count
         return value

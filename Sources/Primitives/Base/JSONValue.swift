@@ -1,6 +1,6 @@
-// JSON that keeps the order of its members. The coder of FoundationEssentials cannot keep the order that `status
-// --json` guarantees, and it would more than double the size of the binary. The grammar is RFC 8259. A number without
-// fraction and exponent that fits 64 bits stays an integer.
+// JSON that keeps the order of its members. The coder of FoundationEssentials cannot keep the order that
+// `status --json` guarantees, and it would more than double the size of the binary. The grammar is RFC 8259. A number
+// without fraction and exponent that fits 64 bits stays an integer.
 
 public enum JSONValue: Hashable, Sendable {
     case null

@@ -10,8 +10,7 @@ extension Sequence where Element: Hashable {
 
 extension Sequence {
     /// The elements with equal keys. The groups are in the order of their first elements.
-    public func grouped<Key: Hashable>(by key: (Element) -> Key) -> [(key: Key, members: [Element])]
-    {
+    public func grouped<Key: Hashable>(by key: (Element) -> Key) -> [(key: Key, members: [Element])] {
         let members = Dictionary(grouping: self, by: key)
         return map(key).uniqued.map { ($0, members[$0] ?? []) }
     }

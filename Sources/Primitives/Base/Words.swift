@@ -35,8 +35,7 @@ public struct Endpoint: Codable, Hashable, Sendable, CustomStringConvertible {
 extension Endpoint {
     /// Parses `host:port` or `[v6]:port`. Returns nil for any other text.
     public init?(parsing text: String) {
-        guard let colon = text.lastIndex(of: ":"),
-            let port = UInt16(text[text.index(after: colon)...])
+        guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[text.index(after: colon)...])
         else { return nil }
         var host = String(text[..<colon])
         if host.hasPrefix("["), host.hasSuffix("]") { host = String(host.dropFirst().dropLast()) }
@@ -168,9 +167,7 @@ extension ShardID {
             let generation = UInt64(parts[parts.count - 2].dropFirst()),
             let rank = Int(parts[parts.count - 1].dropFirst())
         else { return nil }
-        self.init(
-            group: GroupName(group),
-            generation: Generation(generation), rank: NodeRank(rank))
+        self.init(group: GroupName(group), generation: Generation(generation), rank: NodeRank(rank))
         // This checks the letters g and r, and refuses numbers such as `+3` and `03`.
         guard description == name else { return nil }
     }
@@ -180,8 +177,7 @@ extension String {
     /// Whether the text can be used unquoted in file names, log lines and command lines.
     public var isSafeName: Bool {
         let isFit = allSatisfy { character in
-            character.isASCII
-                && (character.isLetter || character.isNumber || ".-_:".contains(character))
+            character.isASCII && (character.isLetter || character.isNumber || ".-_:".contains(character))
         }
         return isFit && (1...63).contains(count) && !hasPrefix("-") && !hasPrefix(".")
     }

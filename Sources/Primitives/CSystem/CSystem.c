@@ -238,7 +238,8 @@ int csystem_lease_address(int interface, uint32_t address, uint32_t seconds) {
     const int descriptor = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
     if (descriptor < 0) return -1;
     // The kernel handles the request during the send, so the answer is there at once.
-    if (send(descriptor, &request, sizeof request, 0) < 0 || recv(descriptor, &answer, sizeof answer, MSG_DONTWAIT) < 0) {
+    if (send(descriptor, &request, sizeof request, 0) < 0 ||
+        recv(descriptor, &answer, sizeof answer, MSG_DONTWAIT) < 0) {
         return close_with_error(descriptor, errno);
     }
     return close_with_error(descriptor, -answer.result.error);

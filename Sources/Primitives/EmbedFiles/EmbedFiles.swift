@@ -21,8 +21,7 @@ import PackagePlugin
         """##
 
     func createBuildCommands(context: PluginContext, target: any Target) throws -> [Command] {
-        let files = (target.sourceModule?.sourceFiles.filter { $0.type == .unknown } ?? []).map(
-            \.url)
+        let files = (target.sourceModule?.sourceFiles.filter { $0.type == .unknown } ?? []).map(\.url)
         let output = context.pluginWorkDirectoryURL.appending(path: "PackageResources.swift")
         return [
             .buildCommand(

@@ -69,8 +69,7 @@ public final class DiagnosticLog {
     public init() {}
 
     public func report(
-        _ message: String, at location: SourceLocation, field: String = "",
-        as severity: Severity = .error
+        _ message: String, at location: SourceLocation, field: String = "", as severity: Severity = .error
     ) {
         let diagnostic = Diagnostic(location: location, field: field, message: message)
         switch severity {

@@ -6,9 +6,7 @@
 /// One edit is always allowed. Otherwise at most a third of the characters may differ, and never more than `atMost`. If
 /// several names are equally similar, a name that starts with `name` wins, then the first in the list. A network
 /// address gets no suggestion in a tie, because all addresses of one network are equally similar.
-public func nearestName(
-    to name: String, in known: [String], atMost: Int = .max
-) -> String? {
+public func nearestName(to name: String, in known: [String], atMost: Int = .max) -> String? {
     let nearest = nearestNames(to: name, in: known, atMost: atMost)
     let isAddress = name.allSatisfy { $0.isHexDigit || $0 == "." || $0 == ":" }
     if isAddress, nearest.count > 1 { return nil }

@@ -46,8 +46,7 @@ private final class TreeParser {
         self.log = log
         guard yaml_parser_initialize(parser) == 1 else { fatalError("libyaml: out of memory") }
         yaml_parser_set_encoding(parser, YAML_UTF8_ENCODING)
-        yaml_parser_set_input_string(
-            parser, bytes.assumingMemoryBound(to: UInt8.self), text.utf8.count)
+        yaml_parser_set_input_string(parser, bytes.assumingMemoryBound(to: UInt8.self), text.utf8.count)
     }
 
     deinit {
@@ -115,15 +114,13 @@ private final class TreeParser {
             }
             members.append(YAMLMember(name, at: key.location, value))
             if members.count > YAMLNode.maximumMembers {
-                _ = stop(
-                    "expected at most \(YAMLNode.maximumMembers) names in a map", at: key.location)
+                _ = stop("expected at most \(YAMLNode.maximumMembers) names in a map", at: key.location)
             }
         }
         return members
     }
 
-    private func refuse(anchor: UnsafeRawPointer?, tag: UnsafeRawPointer?, at place: SourceLocation)
-    {
+    private func refuse(anchor: UnsafeRawPointer?, tag: UnsafeRawPointer?, at place: SourceLocation) {
         if anchor != nil { log.report("anchors are not read; write the value out", at: place) }
         if tag != nil { log.report("tags are not read; remove the \"!\"", at: place) }
     }
@@ -147,8 +144,7 @@ private final class TreeParser {
         // libyaml notices a missing closing bracket only many lines later. Report the position of the opening bracket
         // instead.
         if context.contains("while parsing a flow"), begun.line < found.line {
-            return stop(
-                "\(message), which begins here and is still open in line \(found.line)", at: begun)
+            return stop("\(message), which begins here and is still open in line \(found.line)", at: begun)
         }
         return stop(message, at: found)
     }

@@ -34,8 +34,7 @@ public struct YAMLReader {
     }
 
     public func integer(in range: ClosedRange<Int>) -> Int? {
-        if case .scalar(let scalar) = node.content, scalar.isPlain,
-            let value = Int(scalar.text), range.contains(value)
+        if case .scalar(let scalar) = node.content, scalar.isPlain, let value = Int(scalar.text), range.contains(value)
         {
             return value
         }
@@ -151,8 +150,7 @@ extension Duration {
         ]
         for unit in units where text.hasSuffix(unit.suffix) {
             let digits = text.dropLast(unit.suffix.count)
-            guard digits.allSatisfy(\.isNumber), let count = Int64(digits),
-                count <= 32_000_000_000 / unit.milliseconds
+            guard digits.allSatisfy(\.isNumber), let count = Int64(digits), count <= 32_000_000_000 / unit.milliseconds
             else { continue }
             self = .milliseconds(count * unit.milliseconds)
             return

@@ -1,5 +1,4 @@
-// The shim as a separate program, with the same commands as `glm-agent shim` and `glm-agent
-// shim-exec`.
+// The shim as a separate program, with the same commands as `glm-agent shim` and `glm-agent shim-exec`.
 
 import CSystem
 import Engines
@@ -10,8 +9,7 @@ switch arguments.first {
 case "shim": exit(ShimProgram.run(arguments: Array(arguments.dropFirst())))
 case "shim-exec": exit(ExecStage.run(arguments: Array(arguments.dropFirst())))
 case "schedulers":
-    // Starts a main process with one scheduler per title. The engine's own arguments follow the
-    // titles.
+    // Starts a main process with one scheduler per title. The engine's own arguments follow the titles.
     for title in arguments.dropFirst().prefix(while: { !$0.hasPrefix("-") }) {
         guard csystem_titled_child("sglang::scheduler_\(title)") > 0 else { exit(71) }
     }

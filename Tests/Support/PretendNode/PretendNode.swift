@@ -1,6 +1,5 @@
-// A directory that looks like an Atlas 800I A3 node, with tools, versions, /proc and /sys. A few
-// settings determine its state. Production code uses the directory as its root directory and runs
-// unchanged.
+// A directory that looks like an Atlas 800I A3 node, with tools, versions, /proc and /sys. A few settings determine its
+// state. Production code uses the directory as its root directory and runs unchanged.
 
 import Base
 import EventLoop
@@ -23,8 +22,7 @@ public final class PretendNode {
         guard mkdtemp(&template) != nil else {
             throw Failure(description: "no temporary directory")
         }
-        directory = String(
-            decoding: template.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
+        directory = String(decoding: template.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
         self.state = state
         try make()
     }
@@ -62,8 +60,7 @@ public final class PretendNode {
     }
 
     private func make() throws {
-        try Self.makeRoot(
-            directory, state.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" })
+        try Self.makeRoot(directory, state.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" })
     }
 
     /// Turns a directory into a pretend node.
@@ -72,9 +69,7 @@ public final class PretendNode {
         let folder = #filePath.split(separator: "/").dropLast().joined(separator: "/")
         let loop = try Loop()
         let child = try ChildProcess(
-            loop,
-            ChildSpecification(
-                executable: "/\(folder)/make-root", arguments: [directory] + assignments)
+            loop, ChildSpecification(executable: "/\(folder)/make-root", arguments: [directory] + assignments)
         ) { _ in }
         loop.run()
         guard child.exit == .exited(code: 0) else {

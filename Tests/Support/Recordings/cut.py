@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""cut.py FILE SECONDS [TIME] prints a piece of a recording. It begins shortly before the first test after TIME that does not pass."""
+"""cut.py FILE SECONDS [TIME] prints a piece of a recording. It begins shortly before the first test after TIME that
+does not pass."""
 
 import json
 import sys
@@ -23,7 +24,8 @@ def is_router(shard):
 
 path, seconds, time = (*sys.argv[1:], "")[:3]
 with open(path) as file:
-    records = [record for record in map(json.loads, file) if not is_router(record["answer"]["call"]["route"]["generator"])]
+    records = [record for record in map(json.loads, file)
+               if not is_router(record["answer"]["call"]["route"]["generator"])]
 first = next(index for index, record in enumerate(records) if record["wall"][11:] >= time and not passes(record))
 for record in records[max(first - 3, 0):]:
     if record["milliseconds"] <= records[first]["milliseconds"] + 1000 * int(seconds):

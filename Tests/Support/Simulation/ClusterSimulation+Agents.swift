@@ -11,8 +11,7 @@ import Supervision
 
 extension ClusterSimulation {
     mutating func startAgent(_ index: Int) {
-        guard !hosts[index].isAgentUp, hosts[index].isHostUp, hosts[index].isInService,
-            canOpenDisk(index)
+        guard !hosts[index].isAgentUp, hosts[index].isHostUp, hosts[index].isInService, canOpenDisk(index)
         else { return }
         hosts[index].isAgentUp = true
         hosts[index].runID += 1
@@ -50,8 +49,7 @@ extension ClusterSimulation {
         var node = NodeConfiguration(
             cluster: "simulated", version: "0", local: nodes[index].node, interface: "eth0",
             nodes: hosts[index].listed, deployment: hosts[index].file)
-        node.allowance = Allowance(
-            own: hosts[index].file, lists: [.settings: [Self.changedVariable]])
+        node.allowance = Allowance(own: hosts[index].file, lists: [.settings: [Self.changedVariable]])
         node.joins = hosts[index].joins
         node.settings = hosts[index].settings
         node.voterGrace = .seconds(6)
@@ -127,8 +125,7 @@ extension ClusterSimulation {
             if !hosts[index].disk.entries.isEmpty { hosts[index].disk.entries.removeLast() }
         case .corruptsEntry:
             if let last = hosts[index].disk.entries.popLast() {
-                hosts[index].disk.entries.append(
-                    LogEntry(index: last.index, term: last.term, payload: .leadership))
+                hosts[index].disk.entries.append(LogEntry(index: last.index, term: last.term, payload: .leadership))
             }
         case .copiesDisk: hosts[index].disk = hosts[(index + 1) % nodes.count].disk
         case .forgetsEndedShards: hosts[index].ended = []
@@ -238,11 +235,9 @@ extension ClusterSimulation {
             let isCutOff = network.isDisturbed(index) || host.speaksOtherVersion
             let isDisturbed = !host.isAgentUp || host.pausedUntil > now || isCutOff
             invariants.disturbances.set(isDisturbed, of: index, at: now)
-            invariants.asleep.set(
-                !host.isAgentUp || host.pausedUntil > now, of: index, at: now)
+            invariants.asleep.set(!host.isAgentUp || host.pausedUntil > now, of: index, at: now)
             invariants.alone.set(!reachesMajority(index), of: index, at: now)
-            invariants.unreachable.set(
-                !host.isHostUp || isCutOff, of: index, at: now)
+            invariants.unreachable.set(!host.isHostUp || isCutOff, of: index, at: now)
         }
     }
 }

@@ -25,10 +25,7 @@ extension ClusterSimulation {
                 && cluster.hasConverged || cluster.restsAsOrdered
         }
         // A node that has flapped gets a rank only after its hold.
-        guard
-            advance(upTo: limit - viewTime, until: isSettled)
-                || advance(upTo: longestHold, until: isSettled)
-        else {
+        guard advance(upTo: limit - viewTime, until: isSettled) || advance(upTo: longestHold, until: isSettled) else {
             return invariants.broken("not converged \(limit) after the last fault: \(missing)")
         }
         guard hasConverged else { return invariants.checkEnd(self) }
@@ -56,8 +53,9 @@ extension ClusterSimulation {
         } ?? .zero
     }
 
-    /// Whether the cluster may rest although it does not run as wanted, when all faults and orders are over. It may if a launch
-    /// that has never served was given up, and if it serves and an operator has refused the interruption that a change needs.
+    /// Whether the cluster may rest although it does not run as wanted, when all faults and orders are over. It may if
+    /// a launch that has never served was given up, and if it serves and an operator has refused the interruption that
+    /// a change needs.
     var restsAsOrdered: Bool {
         guard now > faultsBegin + configuration.faultPeriod + .seconds(60),
             let machine = newestMachine,
@@ -98,8 +96,7 @@ extension ClusterSimulation {
         guard let newest = newestMachine, let plan = newest.state.plan else { return false }
         var running = 0
         for group in plan.groups {
-            guard let current = newest.state.current(of: group.name), current.assignment == group
-            else { return false }
+            guard let current = newest.state.current(of: group.name), current.assignment == group else { return false }
             for (rank, planned) in group.ranks.enumerated() {
                 let shard = current.shard(NodeRank(rank))
                 guard let index = indexOfNode[planned.node],

@@ -61,8 +61,7 @@ extension ClusterSimulation {
             let isLate = chance.chance(lateRate)
             crashAgent(index)
             if losesDisk { loseDisk(index) }
-            let pause = chance.duration(
-                in: .milliseconds(10)...(isLate ? .seconds(20) : .seconds(2)))
+            let pause = chance.duration(in: .milliseconds(10)...(isLate ? .seconds(20) : .seconds(2)))
             startAgent(index, after: pause)
         }
         let isWhole = advance(upTo: configuration.convergenceLimit) { $0.hasRecovered }
@@ -75,8 +74,8 @@ extension ClusterSimulation {
         checkOrders()
     }
 
-    /// Whether all files list all nodes of the cluster. Without data, an agent knows the other nodes only from
-    /// its file.
+    /// Whether all files list all nodes of the cluster. Without data, an agent knows the other nodes only from its
+    /// file.
     private var areFilesComplete: Bool {
         let members = memberIndices
         return members.allSatisfy { index in
@@ -106,10 +105,8 @@ extension ClusterSimulation {
         let owner = state.plan?.storeOwner
         let isStoreThere = owner.map { state.record(of: $0).hasCurrent } ?? true
         // The version of MemFabric is lost with the log, so a new cluster must assume that the store is shared.
-        let idle =
-            isStoreThere ? [] : state.plan?.groups.filter { !$0.needs.isEmpty }.map(\.name) ?? []
-        let mayRouterMove =
-            configuration.obstacleChance > 0 || state.groups.contains { !$0.hasCurrent }
+        let idle = isStoreThere ? [] : state.plan?.groups.filter { !$0.needs.isEmpty }.map(\.name) ?? []
+        let mayRouterMove = configuration.obstacleChance > 0 || state.groups.contains { !$0.hasCurrent }
         var engines: [ShardID: Int] = [:]
         for index in hosts.indices {
             for shard in hosts[index].engines.keys where !idle.contains(shard.group) {
@@ -130,12 +127,9 @@ extension ClusterSimulation {
             diskLossWatch?.newClusterYielded = true
             invariants.startOver()
         }
-        guard diskLossWatch?.hasFormedNewCluster == false,
-            machine.consensus.participants.cluster == nil
-        else { return }
+        guard diskLossWatch?.hasFormedNewCluster == false, machine.consensus.participants.cluster == nil else { return }
         let knowing = diskLossWatch?.members.first { other in
-            other != index && hosts[other].disk.participants?.cluster != nil
-                && haveExchangedSummaries(index, other)
+            other != index && hosts[other].disk.participants?.cluster != nil && haveExchangedSummaries(index, other)
         }
         if let knowing {
             invariants.broken(
@@ -158,8 +152,7 @@ extension ClusterSimulation {
     func hasLogOfFormerCluster(_ machine: NodeMachine) -> Bool {
         guard let watch = diskLossWatch else { return false }
         let cluster = machine.consensus.participants.cluster
-        return watch.hasFormedNewCluster && cluster == watch.cluster
-            || watch.newClusterYielded && cluster == nil
+        return watch.hasFormedNewCluster && cluster == watch.cluster || watch.newClusterYielded && cluster == nil
     }
 
     private func haveExchangedSummaries(_ one: Int, _ other: Int) -> Bool {
@@ -177,8 +170,7 @@ extension ClusterSimulation {
 
     /// Whether all nodes follow one leader in one cluster, and everything that served still serves.
     private var hasRecovered: Bool {
-        guard let watch = diskLossWatch, let newest = newestMachine,
-            let leader = newest.consensus.leader
+        guard let watch = diskLossWatch, let newest = newestMachine, let leader = newest.consensus.leader
         else { return false }
         return memberIndices.allSatisfy { index in
             guard let machine = machines[index] else { return false }
@@ -187,8 +179,7 @@ extension ClusterSimulation {
                 && machine.appliedIndex == newest.appliedIndex
         }
             && watch.serving.keys.allSatisfy { shard in
-                newest.state.current(of: shard.group).map { $0.id == shard.id && $0.hasServed }
-                    ?? false
+                newest.state.current(of: shard.group).map { $0.id == shard.id && $0.hasServed } ?? false
             } && (!watch.hasFormedNewCluster || newest.status(at: now, wall: wall(of: 0)).ready)
     }
 

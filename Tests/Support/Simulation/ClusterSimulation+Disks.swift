@@ -38,8 +38,7 @@ extension ClusterSimulation {
     /// Makes the writes up to the token durable after some time, and then confirms them.
     mutating func flush(upTo token: PersistToken, on index: Int) {
         let isTooEarly = configuration.plantedBug == .confirmsBeforeFlush
-        let delay = generator.duration(
-            in: isTooEarly ? SimulatedHost.backgroundFlush : hosts[index].flushTime)
+        let delay = generator.duration(in: isTooEarly ? SimulatedHost.backgroundFlush : hosts[index].flushTime)
         after(delay, on: index) {
             $0.hosts[index].flush(upTo: token)
             if !isTooEarly { $0.give(.persisted(token), to: index) }
@@ -136,8 +135,7 @@ extension ClusterSimulation {
     /// The voters according to the logs of the running agents. An agent without a recorded voter list uses its file,
     /// which does not count.
     private var recordedVoters: [[NodeID]] {
-        machines.compactMap { $0?.consensus }.filter(\.hasRecordedParticipants)
-            .map(\.quorum.voters)
+        machines.compactMap { $0?.consensus }.filter(\.hasRecordedParticipants).map(\.quorum.voters)
     }
 
     /// Whether any log has a voter that the newest roster excludes. The roster is read from the disks, because

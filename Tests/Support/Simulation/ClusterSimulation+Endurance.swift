@@ -29,8 +29,7 @@ extension ClusterSimulation {
         _ length: Duration, period: Duration = mixPeriod, tell: (Duration) -> Void = { _ in }
     ) -> SimulationResult {
         var generator = SeededGenerator(seed: configuration.seed ^ 0xDA7)
-        var growth = GrowthWatch(
-            samples: max(1, Int(length.nanoseconds / period.nanoseconds)), bounds: bounds)
+        var growth = GrowthWatch(samples: max(1, Int(length.nanoseconds / period.nanoseconds)), bounds: bounds)
         start()
         if keepsCoverage { sample() }
         advance(to: faultsBegin)
@@ -44,9 +43,7 @@ extension ClusterSimulation {
         return result
     }
 
-    private mutating func simulatePeriod(
-        _ period: Duration, using generator: inout SeededGenerator
-    ) {
+    private mutating func simulatePeriod(_ period: Duration, using generator: inout SeededGenerator) {
         // An order that waits for consent may still be carried out.
         if !restsAsOrdered { invariants.excusesNothingMore() }
         let end = now + period
@@ -71,8 +68,7 @@ extension ClusterSimulation {
         faultsBegin = now
         let (start, period) = (now - .zero, configuration.faultPeriod)
         let mix = FaultMix(using: &generator, without: [.newFile])
-        configuration.faults = mix.spells(
-            from: start, for: period, nodeCount: nodes.count, using: &generator)
+        configuration.faults = mix.spells(from: start, for: period, nodeCount: nodes.count, using: &generator)
         configuration.faults += FaultMix.maintenance(
             from: start, for: period, nodeCount: configuration.nodeCount, seed: generator.next())
         configuration.faults += FaultMix.disorder(from: start, for: period, seed: generator.next())

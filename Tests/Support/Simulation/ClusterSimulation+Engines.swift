@@ -17,8 +17,7 @@ extension ClusterSimulation {
         count("launches")
         note("\(nodes[index].node) launches \(shard)")
         let node = nodes[index].node
-        invariants.launched(
-            shard, spec, on: node, beside: hosts[index].oldestShard(of: shard.group))
+        invariants.launched(shard, spec, on: node, beside: hosts[index].oldestShard(of: shard.group))
         invariants[Invariants.Launch(shard)].starts.append(now)
         invariants.acts(node, on: shard, isLaunch: true, disk: hosts[index].disk)
         let group = machines[index]?.state.instance(shard.id)?.assignment
@@ -27,8 +26,7 @@ extension ClusterSimulation {
             processID: nextProcessID, group: group,
             cluster: machines[index]?.consensus.participants.cluster, loadedAt: now + loads,
             workers: machines[index]?.state.instance(shard.id)?.workers.map(\.url) ?? [])
-        hosts[index].engines[shard]?.isDisaggregated =
-            spec?.argv.contains("--pd-disaggregation") == true
+        hosts[index].engines[shard]?.isDisaggregated = spec?.argv.contains("--pd-disaggregation") == true
         after(delay) { $0.engineStarted(index, shard) }
         after(loads) { $0.connectEngines() }
     }
@@ -44,13 +42,10 @@ extension ClusterSimulation {
 
     /// An engine ends by itself.
     mutating func engineEnds(_ index: Int, _ shard: ShardID, _ status: ExitStatus) {
-        guard let engine = hosts[index].engines[shard], !engine.isWedged || status == .signal(9)
-        else { return }
+        guard let engine = hosts[index].engines[shard], !engine.isWedged || status == .signal(9) else { return }
         hosts[index].engines[shard] = nil
         note("\(nodes[index].node): \(shard) ends, \(status)")
-        reportEnd(
-            index, shard,
-            .exited(status, at: EndTime(wall(of: index)), logTail: ["last words of \(shard)"]))
+        reportEnd(index, shard, .exited(status, at: EndTime(wall(of: index)), logTail: ["last words of \(shard)"]))
         engineFailed(shard)
     }
 
@@ -62,8 +57,7 @@ extension ClusterSimulation {
         checkDrain(of: shard, grace: grace, on: index)
         // A removed node acts on reports of other nodes, not on its disk. It can get them again after a restart.
         if machines[index]?.isFenced(shard) != true {
-            invariants.acts(
-                nodes[index].node, on: shard, isLaunch: false, disk: hosts[index].disk)
+            invariants.acts(nodes[index].node, on: shard, isLaunch: false, disk: hosts[index].disk)
         }
         hosts[index].engines[shard]?.isStopping = true
         let delay = generator.duration(in: .milliseconds(10)...Self.longestStop)
@@ -141,9 +135,7 @@ extension ClusterSimulation {
             return .failing("no answer in time")
         }
         guard let last = engines.last else { return .refused }
-        let isLoaded =
-            engines.count == last.group?.ranks.count ?? 1
-            && engines.allSatisfy { $0.loadedAt <= now }
+        let isLoaded = engines.count == last.group?.ranks.count ?? 1 && engines.allSatisfy { $0.loadedAt <= now }
         return isLoaded ? .answers : .starting("loading")
     }
 

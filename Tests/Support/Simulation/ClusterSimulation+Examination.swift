@@ -37,9 +37,7 @@ extension ClusterSimulation {
         later(.found(asker, answer), index, after: delay)
     }
 
-    mutating func facts(
-        for plan: HostPlan, launchOf group: GroupName?, on index: Int
-    ) -> NodeExamination {
+    mutating func facts(for plan: HostPlan, launchOf group: GroupName?, on index: Int) -> NodeExamination {
         var inventory = NodeInventory.healthy(address: nodes[index].address)
         let own = hosts[index].engines.values.map(\.processID).sorted()
         let ranks = group.flatMap { machines[index]?.state.plan?.group($0)?.ranks.count } ?? 1
@@ -52,9 +50,7 @@ extension ClusterSimulation {
             hasWeights
             ? .known(.healthy(at: plan.modelPath)) : .unknown(Gap(.notInstalled, plan.modelPath, ""))
         hosts[index].defect?(&inventory)
-        if !isLate, hasWeights, let group, let record = machines[index]?.state.record(of: group),
-            !record.hasCurrent
-        {
+        if !isLate, hasWeights, let group, let record = machines[index]?.state.record(of: group), !record.hasCurrent {
             invariants.examined(nodes[index].node, for: group, after: record.lastGeneration)
         }
         var found = NodeExamination(inventory: inventory, environment: [])
@@ -70,15 +66,12 @@ extension ClusterSimulation {
         return found
     }
 
-    private func software(
-        for specs: [LaunchSpec], _ engine: EngineKind, on index: Int
-    ) -> InstalledSoftware {
+    private func software(for specs: [LaunchSpec], _ engine: EngineKind, on index: Int) -> InstalledSoftware {
         let specs = engine.isSGLang ? specs : []
         return InstalledSoftware(
             sglang: specs.contains { $0.role.isEngine } ? hosts[index].sglang : nil,
             router: specs.contains { $0.routerPython != nil } ? hosts[index].router : nil,
-            memfabric: specs.contains { [.prefill, .decode].contains($0.role) }
-                ? .known(configuration.memfabric) : nil)
+            memfabric: specs.contains { [.prefill, .decode].contains($0.role) } ? .known(configuration.memfabric) : nil)
     }
 
     mutating func prepare(_ shard: ShardID, _ request: LaunchRequest, on index: Int) {
@@ -111,8 +104,7 @@ extension NodeInventory {
         inventory.software.hccl = version
         inventory.software.nnal = version
         inventory.software.cann = [
-            CANNInstallation(
-                version: version, innerVersion: nil, home: "/cann", environmentScript: nil)
+            CANNInstallation(version: version, innerVersion: nil, home: "/cann", environmentScript: nil)
         ]
         inventory.software.python = .known(
             (["python"] + PythonPackages.names).map { PackageVersion(name: $0, version: "1") })

@@ -194,17 +194,13 @@ extension ClusterSimulation {
         var generator = fault.generator
         if generator.chance(0.5) {
             new.modelPath = "/models/glm-5.1-\(now.nanoseconds)"
-        } else if let role = new.profile.roles.indices.randomElement(using: &generator),
-            generator.chance(0.7)
-        {
-            new.profile.roles[role].environment.append(
-                NamedValue(Self.changedVariable, "\(now.nanoseconds)"))
+        } else if let role = new.profile.roles.indices.randomElement(using: &generator), generator.chance(0.7) {
+            new.profile.roles[role].environment.append(NamedValue(Self.changedVariable, "\(now.nanoseconds)"))
         }
         new.policy.timing.settleAfter += .seconds(Int.random(in: 0...2, using: &generator))
         var counts = SeededGenerator(seed: configuration.seed ^ UInt64(now.nanoseconds))
         if counts.chance(0.5) {
-            let prefill = Int.random(
-                in: 1...max(1, new.profile.groups(of: .prefill)), using: &counts)
+            let prefill = Int.random(in: 1...max(1, new.profile.groups(of: .prefill)), using: &counts)
             new.scale(to: [.prefill: prefill, .router: counts.pick([1, 2])])
         }
         let longest = generator.chance(0.5) ? fault.lasts : fault.lasts / 20
@@ -289,7 +285,6 @@ extension Fault {
     fileprivate var strategy: Strategy {
         var generator = SeededGenerator(seed: choice ^ 0x57A7)
         return Strategy(
-            isAtOnce: generator.chance(0.1), mayBorrow: generator.chance(0.8),
-            mayInterrupt: generator.chance(0.6))
+            isAtOnce: generator.chance(0.1), mayBorrow: generator.chance(0.8), mayInterrupt: generator.chance(0.6))
     }
 }

@@ -52,9 +52,7 @@ extension ClusterSimulation {
 
     /// Sends the order to any running agent. No voter is removed while the disk of another voter is being replaced.
     /// Protocols/consensus.md explains the reason.
-    private mutating func askMembers(
-        _ order: MembersOrder, _ generator: inout SeededGenerator
-    ) {
+    private mutating func askMembers(_ order: MembersOrder, _ generator: inout SeededGenerator) {
         switch order {
         case .remove, .demote: if !isEveryDiskTrusted { return }
         default: break
@@ -80,8 +78,7 @@ extension ClusterSimulation {
     mutating func replaceNode(_ index: Int) {
         let node = nodes[index].node
         let takesPart = machines.compactMap { $0 }.contains { machine in
-            machine.consensus.participants.contains(node)
-                || machine.consensus.agreedParticipants.contains(node)
+            machine.consensus.participants.contains(node) || machine.consensus.agreedParticipants.contains(node)
         }
         guard !memberIndices.contains(index), !takesPart else { return }
         note("\(node) is replaced")
@@ -110,16 +107,13 @@ extension ClusterSimulation {
             && Set(participants.all) == Set(roster.nodes.map(\.node))
             && participants == machine.consensus.agreedParticipants
             && machine.consensus.onProbation.isEmpty
-            && participants.voters.count
-                == min(NodeConfiguration.voterLimit, roster.entries.count(where: \.mayVote))
+            && participants.voters.count == min(NodeConfiguration.voterLimit, roster.entries.count(where: \.mayVote))
     }
 
     // MARK: - Streams
 
     /// The node uses another contact list from now on.
-    mutating func connect(
-        _ index: Int, to contacts: [ConfiguredNode], accepting departed: [ConfiguredNode]
-    ) {
+    mutating func connect(_ index: Int, to contacts: [ConfiguredNode], accepting departed: [ConfiguredNode]) {
         let dialled = Set(contacts.compactMap { indexOfNode[$0.node] })
         hosts[index].dialled = dialled
         let revoked = machines[index]?.credentials.filter(\.value.isRevoked) ?? [:]
@@ -146,7 +140,6 @@ extension ClusterSimulation {
 
     /// Whether both nodes accept connections from each other.
     func isAdmitted(_ pair: SimulatedNetwork.Pair) -> Bool {
-        hosts[pair.low].admitted.contains(pair.high)
-            && hosts[pair.high].admitted.contains(pair.low)
+        hosts[pair.low].admitted.contains(pair.high) && hosts[pair.high].admitted.contains(pair.low)
     }
 }

@@ -92,11 +92,9 @@ extension ClusterSimulation {
         let (node, begin, limit) = (nodes[index].node, now, outageLimit(of: wanted) * repairLoads)
 
         let left = memberIndices.count { hosts[$0].isHostUp }
-        let mustServe =
-            serves && !holdsStore ? "after the loss of \(node), which it did not need" : nil
+        let mustServe = serves && !holdsStore ? "after the loss of \(node), which it did not need" : nil
         advance(upTo: Self.stableView * 2, serving: mustServe) { _ in false }
-        guard ([wanted.profile] + wanted.fallbacks).contains(where: { $0.leastNodeCount <= left })
-        else { return }
+        guard ([wanted.profile] + wanted.fallbacks).contains(where: { $0.leastNodeCount <= left }) else { return }
         if !advance(upTo: limit - (now - begin), serving: mustServe, until: { $0.hasAdapted }) {
             invariants.broken(
                 "\(left) nodes suffice, and the cluster does not serve \(limit) after the loss of "
@@ -129,8 +127,7 @@ extension ClusterSimulation {
             if loads > repairLoads {
                 invariants.broken("\(new.name) loads \(loads) times after the loss of \(node)")
             }
-            guard let old = before.current(of: new.name), !old.has(node),
-                let reason = invariants.endReason(of: old)
+            guard let old = before.current(of: new.name), !old.has(node), let reason = invariants.endReason(of: old)
             else { continue }
             if case .preempted = reason { count("preemptions") }
             // A shared store that moves changes the launch of every group.
@@ -148,8 +145,7 @@ extension ClusterSimulation {
                 reason == .planChanged
                 && engines.contains { $0.role != new.role && $0.nodes.contains(where: old.has) }
             if loads > 0, reason.kind != .dependency, !isForStore, !isForPeer, !yields {
-                invariants.broken(
-                    "\(new.name) loads again, although it did not need \(node): \(reason.text)")
+                invariants.broken("\(new.name) loads again, although it did not need \(node): \(reason.text)")
             }
         }
     }

@@ -11,20 +11,15 @@ extension ClusterSimulation {
     func asked(_ index: Int) -> NodeMachine? {
         guard var reader = machines[index] else { return nil }
         var actions: [NodeAction] = []
-        reader.step(
-            .operate(RequestID(0), .refresh), at: now, wall: wall(of: index), into: &actions)
+        reader.step(.operate(RequestID(0), .refresh), at: now, wall: wall(of: index), into: &actions)
         for case .send(let question, let node) in actions where Self.concernsReports(question) {
-            guard let other = indexOfNode[node], talk(index, other), var answerer = machines[other]
-            else { continue }
+            guard let other = indexOfNode[node], talk(index, other), var answerer = machines[other] else { continue }
             var answers: [NodeAction] = []
-            answerer.step(
-                .frame(question, from: nodes[index].node), at: now, wall: wall(of: other),
-                into: &answers)
+            answerer.step(.frame(question, from: nodes[index].node), at: now, wall: wall(of: other), into: &answers)
             for case .send(let answer, nodes[index].node) in answers
             where Self.concernsReports(answer) {
                 var ignored: [NodeAction] = []
-                reader.step(
-                    .frame(answer, from: node), at: now, wall: wall(of: index), into: &ignored)
+                reader.step(.frame(answer, from: node), at: now, wall: wall(of: index), into: &ignored)
             }
         }
         return reader

@@ -1,6 +1,6 @@
 // Crashes at critical moments: at a write, right after a vote, or right after an election. Raft writes to disk before
-// it sends messages because of these moments. A change of the deployment in the middle of a launch is
-// such a moment too. Faults at random times rarely hit them.
+// it sends messages because of these moments. A change of the deployment in the middle of a launch is such a moment
+// too. Faults at random times rarely hit them.
 
 import Base
 import ClusterState

@@ -64,8 +64,7 @@ extension ClusterSimulation {
                 && newestMachine?.state.deployment?.profile.router == nil
         }
         return workersOfRouters(among: answering).contains { workers in
-            workers.contains { $0.group.role == .mixed }
-                || pairs(among: workers).contains(where: transfers)
+            workers.contains { $0.group.role == .mixed } || pairs(among: workers).contains(where: transfers)
         }
     }
 
@@ -100,12 +99,11 @@ extension ClusterSimulation {
         guard fabric.sharesStore else { return true }
         guard let store = prefill.engine.store, store == decode.engine.store else { return false }
         // Connected groups keep each other's addresses if an operator stops the owner.
-        return hosts.contains { $0.engines[store] != nil }
-            || newestMachine?.state.isWanted(store.group) == false
+        return hosts.contains { $0.engines[store] != nil } || newestMachine?.state.isWanted(store.group) == false
     }
 
-    /// Called when an engine has loaded or a router has a new worker. The groups connect to their store, and the requests
-    /// of users pass every pair of a router.
+    /// Called when an engine has loaded or a router has a new worker. The groups connect to their store, and the
+    /// requests of users pass every pair of a router.
     mutating func connectEngines() {
         let all = masters
         for master in all where master.engine.store == nil && master.group.store != nil {
@@ -116,9 +114,7 @@ extension ClusterSimulation {
                 }?.shard
         }
         let inUse = answeringMasters.filter { !invariants.hasEnded($0.shard) }
-        for (router, workers) in zip(
-            inUse.filter { $0.group.role == .router }, workersOfRouters(among: inUse))
-        {
+        for (router, workers) in zip(inUse.filter { $0.group.role == .router }, workersOfRouters(among: inUse)) {
             for (prefill, decode) in pairs(among: workers) {
                 checkPair(prefill, decode, ofRouterOn: router.host)
                 meet(prefill, decode)
@@ -128,8 +124,7 @@ extension ClusterSimulation {
 
     private mutating func meet(_ prefill: Master, _ decode: Master) {
         hosts[decode.host].engines[decode.shard]?.partners[prefill.shard] = 0
-        hosts[prefill.host].engines[prefill.shard]?.partners[decode.shard] =
-            SimulatedFabric.ranks(of: decode.group)
+        hosts[prefill.host].engines[prefill.shard]?.partners[decode.shard] = SimulatedFabric.ranks(of: decode.group)
         let met = hosts[prefill.host].engines[prefill.shard]?.partners.values.reduce(0, +) ?? 0
         if [prefill, decode].contains(where: {
             newestMachine?.state.instance($0.shard.id)?.servesSince == nil
@@ -142,8 +137,8 @@ extension ClusterSimulation {
         }
     }
 
-    /// Answers the test requests of a leader. No user sends requests meanwhile, so every queue is empty. A cut separates only
-    /// the agents, so it stops no request.
+    /// Answers the test requests of a leader. No user sends requests meanwhile, so every queue is empty. A cut
+    /// separates only the agents, so it stops no request.
     mutating func callCanary(_ call: CanaryCall, from index: Int) {
         count("test requests")
         let route = call.route

@@ -56,10 +56,7 @@ public struct ClusterSimulation {
     /// What must survive the loss of disks. Nil before the loss.
     var diskLossWatch: DiskLossWatch?
 
-    public init(
-        _ configuration: SimulationConfiguration, keepsTranscript: Bool = false,
-        keepsCoverage: Bool = false
-    ) {
+    public init(_ configuration: SimulationConfiguration, keepsTranscript: Bool = false, keepsCoverage: Bool = false) {
         self.configuration = configuration
         self.keepsTranscript = keepsTranscript
         self.keepsCoverage = keepsCoverage
@@ -69,8 +66,7 @@ public struct ClusterSimulation {
         nodes = (1...count).map {
             ConfiguredNode(node: NodeID("node-\($0)"), address: "10.0.0.\($0)")
         }
-        indexOfNode = Dictionary(
-            uniqueKeysWithValues: nodes.enumerated().map { ($0.element.node, $0.offset) })
+        indexOfNode = Dictionary(uniqueKeysWithValues: nodes.enumerated().map { ($0.element.node, $0.offset) })
         let initialNodes = Array(nodes.prefix(configuration.nodeCount))
         hosts = nodes.indices.map { index in
             var host = SimulatedHost(file: configuration.deployment, listed: initialNodes)
@@ -241,9 +237,7 @@ public struct ClusterSimulation {
         switch action {
         case .send(let bytes, let node):
             if let promise = PromiseWatch.promise(in: bytes) {
-                invariants.broken(
-                    invariants.promises.sent(
-                        promise, to: node, by: nodes[index].node, on: hosts[index]))
+                invariants.broken(invariants.promises.sent(promise, to: node, by: nodes[index].node, on: hosts[index]))
             }
             send(bytes, from: index, to: node)
         case .connect(let contacts, let departed):
@@ -261,8 +255,7 @@ public struct ClusterSimulation {
             if spec.role == .router { note("\(shard) is launched as \(engine)") }
             if engine == .sglang, spec.role.isEngine {
                 invariants.launchedThroughGate(
-                    shard, on: nodes[index].node,
-                    isGateOn: machines[index]?.policy.launchGate != .off)
+                    shard, on: nodes[index].node, isGateOn: machines[index]?.policy.launchGate != .off)
             }
             launch(shard, spec, on: index)
         case .stop(let shard, let grace): stop(shard, grace: grace, on: index)
@@ -297,8 +290,7 @@ public struct ClusterSimulation {
 
     private mutating func send(_ bytes: [UInt8], from index: Int, to node: NodeID) {
         guard let receiver = indexOfNode[node],
-            let (due, stream) = network.arrival(
-                from: index, to: receiver, at: now, using: &generator)
+            let (due, stream) = network.arrival(from: index, to: receiver, at: now, using: &generator)
         else { return }
         sentBytes += bytes.count
         var bytes = bytes

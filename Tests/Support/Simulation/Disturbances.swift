@@ -38,9 +38,7 @@ struct Disturbances {
     }
 
     /// Whether the node was disturbed for at least that long, and the disturbance ended at most `window` ago.
-    func lasted(
-        _ duration: Duration, of node: Int, within window: Duration, at now: Instant
-    ) -> Bool {
+    func lasted(_ duration: Duration, of node: Int, within window: Duration, at now: Instant) -> Bool {
         spans[node].contains { span in
             let end = span.end ?? now
             return end - span.begin >= duration && now - end <= window

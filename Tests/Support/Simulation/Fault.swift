@@ -114,8 +114,7 @@ extension Fault: CustomStringConvertible {
         let parts = line[colon...].dropFirst().split(separator: ";").map { part in
             part.split(separator: " ")
         }
-        guard let name = parts.first, let kind = Kind(rawValue: name.joined(separator: " "))
-        else { return nil }
+        guard let name = parts.first, let kind = Kind(rawValue: name.joined(separator: " ")) else { return nil }
         self.init(kind: kind, at: at, lasts: .zero, nodes: [], choice: 0)
         for part in parts.dropFirst() {
             switch part.first {
@@ -123,8 +122,7 @@ extension Fault: CustomStringConvertible {
                 nodes = part.dropFirst().compactMap { Int($0) }.filter { $0 > 0 }.map { $0 - 1 }
                 guard nodes.count == part.count - 1 else { return nil }
             case "for":
-                guard let lasts = Self.milliseconds(part.dropFirst().joined(separator: " "))
-                else { return nil }
+                guard let lasts = Self.milliseconds(part.dropFirst().joined(separator: " ")) else { return nil }
                 self.lasts = lasts
             case "choice":
                 guard let choice = part.last.flatMap({ UInt64($0) }) else { return nil }
@@ -136,8 +134,7 @@ extension Fault: CustomStringConvertible {
 
     private static func milliseconds(_ text: some StringProtocol) -> Duration? {
         let words = text.split(separator: " ")
-        guard words.count == 2, words[1] == "ms", let count = Int64(words[0]), count >= 0,
-            count < 1 << 40
+        guard words.count == 2, words[1] == "ms", let count = Int64(words[0]), count >= 0, count < 1 << 40
         else { return nil }
         return .milliseconds(count)
     }

@@ -28,8 +28,7 @@ struct FaultMix: Sendable {
 
     /// Draws the faults for a period.
     func faults(
-        from start: Duration, for period: Duration, nodeCount: Int,
-        using generator: inout SeededGenerator
+        from start: Duration, for period: Duration, nodeCount: Int, using generator: inout SeededGenerator
     ) -> [Fault] {
         var faults: [Fault] = []
         var at = start
@@ -42,14 +41,12 @@ struct FaultMix: Sendable {
 
     /// Draws the faults for a period, with quiet times between them that are long enough for repairs.
     func spells(
-        from start: Duration, for period: Duration, nodeCount: Int,
-        using generator: inout SeededGenerator
+        from start: Duration, for period: Duration, nodeCount: Int, using generator: inout SeededGenerator
     ) -> [Fault] {
         var faults: [Fault] = []
         var at = start
         while at < start + period {
-            let lasts = min(
-                generator.milliseconds(in: 5000...90_000), start + period - at)
+            let lasts = min(generator.milliseconds(in: 5000...90_000), start + period - at)
             faults += self.faults(from: at, for: lasts, nodeCount: nodeCount, using: &generator)
             at += lasts + generator.milliseconds(in: 5000...240_000)
         }
@@ -57,9 +54,7 @@ struct FaultMix: Sendable {
     }
 
     /// Draws maintenance of nodes by operators. It occurs in one simulation of three.
-    static func maintenance(
-        from start: Duration, for period: Duration, nodeCount: Int, seed: UInt64
-    ) -> [Fault] {
+    static func maintenance(from start: Duration, for period: Duration, nodeCount: Int, seed: UInt64) -> [Fault] {
         var generator = SeededGenerator(seed: seed ^ 0xD4A1)
         guard generator.chance(0.34) else { return [] }
         return (0..<Int.random(in: 1...4, using: &generator)).map { _ in
@@ -84,9 +79,7 @@ struct FaultMix: Sendable {
         }
     }
 
-    private func fault(
-        at: Duration, nodeCount: Int, using generator: inout SeededGenerator
-    ) -> Fault {
+    private func fault(at: Duration, nodeCount: Int, using generator: inout SeededGenerator) -> Fault {
         let kind = drawn.randomElement(using: &generator) ?? .agentCrash
         let index = Int.random(in: 0..<nodeCount, using: &generator)
         let others = (0..<nodeCount).filter { $0 != index }

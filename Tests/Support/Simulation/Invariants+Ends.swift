@@ -1,4 +1,5 @@
-// The reasons for which a generation may end. Each reason that a leader gives is compared with what has really happened.
+// The reasons for which a generation may end. Each reason that a leader gives is compared with what has really
+// happened.
 
 import Doctor
 import Base
@@ -16,8 +17,7 @@ extension Invariants {
     /// A generation may end only for one of these reasons: one of its engines ended, MemFabric requires it, one of its
     /// nodes was absent for longer than the stable view, an operator ordered it, or its plan changed.
     mutating func checkEnd(
-        _ instance: Instance, _ reason: EndReason, _ state: ReplicatedState,
-        hosts: [SimulatedHost], at now: Instant
+        _ instance: Instance, _ reason: EndReason, _ state: ReplicatedState, hosts: [SimulatedHost], at now: Instant
     ) {
         self[Launch(instance)].endReason = reason
         switch reason {
@@ -29,14 +29,10 @@ extension Invariants {
         default: break
         }
         guard !isJustified(instance, reason, state, at: now) else { return }
-        broken(
-            "\(instance.name) of generation \(instance.generation) is ended without a reason: "
-                + reason.text)
+        broken("\(instance.name) of generation \(instance.generation) is ended without a reason: " + reason.text)
     }
 
-    private mutating func checkIsSilent(
-        _ instance: Instance, hosts: [SimulatedHost], at now: Instant
-    ) {
+    private mutating func checkIsSilent(_ instance: Instance, hosts: [SimulatedHost], at now: Instant) {
         if !self[Launch(instance)].hasFailed, serves(instance, hosts: hosts, at: now) {
             broken("\(instance.name) is ended for a lost node, although its engine answers")
         }
@@ -48,9 +44,7 @@ extension Invariants {
         let planned = state.plan?.group(instance.name)
         let history = self[Launch(instance)]
         // An operator has removed or drained one of its nodes.
-        let mustLeave =
-            instance.nodes.contains(where: rosters.departed.contains)
-            || maintenance.excuses(instance)
+        let mustLeave = instance.nodes.contains(where: rosters.departed.contains) || maintenance.excuses(instance)
         switch reason {
         case .canaryFailed: return history.hasFailed || history.hasFailedTransfer
         case .rankFailed, .loadStalled, .accused:
@@ -61,40 +55,32 @@ extension Invariants {
             // If loading takes too long, the cause may be a node that is absent at that moment.
             return history.hasFailed || wasDelayedInLoad(instance, at: now)
                 || disturbances.lasted(
-                    ClusterSimulation.stableView - .seconds(2), of: index,
-                    within: Self.lateAgreement, at: now)
+                    ClusterSimulation.stableView - .seconds(2), of: index, within: Self.lateAgreement, at: now)
         case .stopped, .restarted, .forcedOut, .revoked:
             return everythingTouched || touched.contains(instance.name)
                 || maintenance.excuses(instance)
                 || instance.nodes.contains { state.roster.credentials[$0]?.isRevoked ?? false }
         case .softwareChanged:
             // An adopted launch has no version. Otherwise only an operator changes the software or the engine.
-            return instance.sglang == nil || touched.contains(instance.name)
-                || isApplyOrdered
+            return instance.sglang == nil || touched.contains(instance.name) || isApplyOrdered
         case .storeLost(let name, _):
             let owner = state.current(of: name)
             return mayShareStore(instance)
-                && (owner == nil || owner?.generation != instance.storeGeneration
-                    || state.plan?.storeOwner != name)
+                && (owner == nil || owner?.generation != instance.storeGeneration || state.plan?.storeOwner != name)
         case .preempted(let taker):
             let isBorrowed = state.retired.contains {
                 $0.name.role == taker.role && $0.name != instance.name
             }
             // The next plan may be committed together with the end.
             guard planned == nil else { return yieldsNodes(instance, state) }
-            return mustLeave || isBorrowed || wasObsolete(instance, state)
-                || mayPreempt(instance, for: taker, state)
+            return mustLeave || isBorrowed || wasObsolete(instance, state) || mayPreempt(instance, for: taker, state)
         case .jointRestart:
-            return fabric.breaksLoneRestarts
-                && histories.values.contains(where: \.hasFailedTransfer)
+            return fabric.breaksLoneRestarts && histories.values.contains(where: \.hasFailedTransfer)
         case .decodeRankLimit:
             // A prefill group may be replaced before the decode successor is launched.
-            let next =
-                instance.retirement == nil
-                ? nil : state.latest(of: Role.decode.group(0))?.assignment
+            let next = instance.retirement == nil ? nil : state.latest(of: Role.decode.group(0))?.assignment
             return instance.name.role == .prefill
-                && decodeRanks(since: history) + (next.map(SimulatedFabric.ranks) ?? 0)
-                    > fabric.decodeRankLimit
+                && decodeRanks(since: history) + (next.map(SimulatedFabric.ranks) ?? 0) > fabric.decodeRankLimit
 
         // The simulated routers change their workers while they run.
         case .workersChanged: return false
@@ -109,10 +95,9 @@ extension Invariants {
         }
     }
 
-    /// Whether a revision has asked for another launch than this one, or for none. That revision may be rolled back by now.
-    private func isChanged(_ instance: Instance, _ reason: EndReason, _ state: ReplicatedState)
-        -> Bool
-    {
+    /// Whether a revision has asked for another launch than this one, or for none. That revision may be rolled back by
+    /// now.
+    private func isChanged(_ instance: Instance, _ reason: EndReason, _ state: ReplicatedState) -> Bool {
         guard isApplyOrdered else { return false }
         if instance.revision < state.revision { return true }
         return reason != .planChanged
@@ -144,9 +129,7 @@ extension Invariants {
     }
 
     /// A group gives up its nodes only for a role of which no other group runs, and only if its own role keeps a group.
-    private func mayPreempt(_ instance: Instance, for taker: GroupName, _ state: ReplicatedState)
-        -> Bool
-    {
+    private func mayPreempt(_ instance: Instance, for taker: GroupName, _ state: ReplicatedState) -> Bool {
         let groups = state.plan?.groups ?? []
         return groups.contains { $0.role == instance.name.role }
             && !groups.contains {
@@ -165,9 +148,7 @@ extension Invariants {
 
     /// Whether the leader must have probed this generation by now: all ranks have been up, and rank 0 has been
     /// reachable from the leader, for long enough.
-    private func serves(
-        _ instance: Instance, hosts: [SimulatedHost], at now: Instant
-    ) -> Bool {
+    private func serves(_ instance: Instance, hosts: [SimulatedHost], at now: Instant) -> Bool {
         let long = ClusterSimulation.stableView + ClusterSimulation.probeLimit
         let ranks = instance.assignment.ranks.compactMap { indexOfNode[$0.node] }
         guard let master = ranks.first, unreachable.isSteady(master, for: long, at: now),
@@ -175,14 +156,13 @@ extension Invariants {
             unreachable.isSteady(leader, for: long, at: now)
         else { return false }
         return ranks.enumerated().allSatisfy { rank, index in
-            let shard = ShardID(
-                group: instance.name, generation: instance.generation, rank: NodeRank(rank))
+            let shard = ShardID(group: instance.name, generation: instance.generation, rank: NodeRank(rank))
             return hosts[index].engines[shard].map { $0.loadedAt + long <= now } ?? false
         }
     }
 
-    /// The simulated load limit is short. A load that is delayed for longer than this may exceed it. A probe that
-    /// began before the end of the load, the pause and the next probe pass until the agent knows of that end.
+    /// The simulated load limit is short. A load that is delayed for longer than this may exceed it. A probe that began
+    /// before the end of the load, the pause and the next probe pass until the agent knows of that end.
     private static let loadSlack =
         ClusterSimulation.loadLimit - ClusterSimulation.probeLimit * 2 - .seconds(1)
         - ClusterSimulation.longestLoad
@@ -199,8 +179,7 @@ extension Invariants {
         guard instance.servesSince == nil else { return false }
         if hasLateRank(instance) { return true }
         return instance.assignment.ranks.compactMap { indexOfNode[$0.node] }.contains {
-            disturbances.lasted(
-                Self.loadSlack, of: $0, within: ClusterSimulation.loadLimit, at: now)
+            disturbances.lasted(Self.loadSlack, of: $0, within: ClusterSimulation.loadLimit, at: now)
         }
     }
 }

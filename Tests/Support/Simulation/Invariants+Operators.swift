@@ -34,17 +34,13 @@ extension Invariants {
     /// An operator drains a node.
     mutating func drains(_ node: NodeID) { maintenance.drained.insert(node) }
 
-    mutating func asked(
-        _ id: RequestID, _ request: OperatorRequest, of node: NodeID, at now: Instant
-    ) {
-        questions[id] = Question(
-            node: node, askedAt: now, request: request, after: highestAgreed)
+    mutating func asked(_ id: RequestID, _ request: OperatorRequest, of node: NodeID, at now: Instant) {
+        questions[id] = Question(node: node, askedAt: now, request: request, after: highestAgreed)
         switch request {
         case .propose(.apply(_, let strategy)), .propose(.scale(_, let strategy)),
             .propose(.restart(_, let strategy)),
             .propose(.cordon(_, .drain, let strategy)), .propose(.cordon(_, .force, let strategy)):
-            isInterruptionAccepted =
-                isInterruptionAccepted || strategy.mayInterrupt || strategy.isAtOnce
+            isInterruptionAccepted = isInterruptionAccepted || strategy.mayInterrupt || strategy.isAtOnce
             isInterruptionRefused = isInterruptionRefused || !strategy.mayInterrupt
         default: break
         }
@@ -74,9 +70,7 @@ extension Invariants {
             guard !text.hasPrefix("log of \(group)") else { return }
             broken("request \(id.value) for the log of \(shard) is answered with another: \(text)")
         case (.propose(let action), .accepted):
-            if case .restart(let group, _) = action,
-                !plans.values.contains(where: { $0.group(group) != nil })
-            {
+            if case .restart(let group, _) = action, !plans.values.contains(where: { $0.group(group) != nil }) {
                 broken("request \(id.value) to restart \(group) is answered as accepted")
             }
             checkCommitted(action, id, question)
@@ -112,9 +106,7 @@ extension Invariants {
     }
 
     /// An accepted order must have been committed after it was given.
-    private mutating func checkCommitted(
-        _ action: Order, _ id: RequestID, _ question: Question
-    ) {
+    private mutating func checkCommitted(_ action: Order, _ id: RequestID, _ question: Question) {
         // These orders always leave an event. The others may change nothing, but are committed all the same.
         let event: ClusterEvent.Content? =
             switch action {
@@ -125,8 +117,7 @@ extension Invariants {
             }
         let isCommitted = committed.values.contains { entry in
             guard entry.index > question.after, entry.transaction != nil else { return false }
-            return event == nil
-                || (entry.rows(of: "event") as [ClusterEvent]).contains { $0.content == event }
+            return event == nil || (entry.rows(of: "event") as [ClusterEvent]).contains { $0.content == event }
         }
         if !isCommitted || !question.isFulfilled {
             broken("request \(id.value) is answered as accepted, but is not committed")

@@ -38,8 +38,7 @@ extension ClusterSimulation {
         guard models.count == 2, models[0] != models[1], diskLossWatch == nil,
             invariants.disturbances.isSteady(index, for: .seconds(15), at: now)
         else { return }
-        invariants.broken(
-            "a router pairs \(prefill.shard) with \(decode.shard), which has other weights")
+        invariants.broken("a router pairs \(prefill.shard) with \(decode.shard), which has other weights")
     }
 
     /// A generation that may finish its requests must get no new ones.
@@ -55,8 +54,7 @@ extension ClusterSimulation {
             && router.engine.loadedAt + Self.probeLimit * 2 < now
             && machines[index]?.state.instance(router.shard.id)?.takesTraffic == true
         {
-            invariants.broken(
-                "\(shard) is stopped while \(router.shard) still sends requests to it")
+            invariants.broken("\(shard) is stopped while \(router.shard) still sends requests to it")
         }
     }
 }

@@ -1,6 +1,6 @@
 // Conditions that must always hold, whatever fails. If a condition is broken, the check reports it as a sentence.
-// Tests/Support/simulation.md lists all conditions. They are checked after every step and every action, against everything
-// that was observed in the run.
+// Tests/Support/simulation.md lists all conditions. They are checked after every step and every action, against
+// everything that was observed in the run.
 
 import Base
 import CBOR
@@ -122,8 +122,7 @@ struct Invariants {
 
     init(nodes: [NodeID], fabric: SimulatedFabric) {
         self.fabric = fabric
-        indexOfNode = Dictionary(
-            uniqueKeysWithValues: nodes.enumerated().map { ($0.element, $0.offset) })
+        indexOfNode = Dictionary(uniqueKeysWithValues: nodes.enumerated().map { ($0.element, $0.offset) })
         checked = Array(repeating: nil, count: nodes.count)
         disturbances = Disturbances(nodeCount: nodes.count)
         unreachable = disturbances
@@ -134,8 +133,7 @@ struct Invariants {
 
     /// Starts again for a new cluster. Disturbances of nodes and the network continue.
     mutating func startOver() {
-        var new = Invariants(
-            nodes: indexOfNode.sorted { $0.value < $1.value }.map(\.key), fabric: fabric)
+        var new = Invariants(nodes: indexOfNode.sorted { $0.value < $1.value }.map(\.key), fabric: fabric)
         new.disturbances = disturbances
         new.unreachable = unreachable
         new.asleep = asleep
@@ -154,9 +152,7 @@ struct Invariants {
 
     // MARK: - After each step of a node
 
-    mutating func check(
-        _ machine: NodeMachine, _ index: Int, hosts: [SimulatedHost], at now: Instant
-    ) {
+    mutating func check(_ machine: NodeMachine, _ index: Int, hosts: [SimulatedHost], at now: Instant) {
         let term = machine.consensus.term
         if machine.consensus.role == .leader {
             if leaders[term] != machine.configuration.local {
@@ -194,8 +190,7 @@ struct Invariants {
         guard let deployment = state.deployment, !hasServed(deployment),
             state.running.allSatisfy({ $0.revision == state.revision && !$0.isPending }),
             deployment.profile.counts.allSatisfy({ count in
-                count.groups == 0
-                    || state.instances.contains { $0.takesTraffic && $0.role == count.role }
+                count.groups == 0 || state.instances.contains { $0.takesTraffic && $0.role == count.role }
             })
         else { return }
         servedDeployments.append(deployment)
@@ -209,33 +204,25 @@ struct Invariants {
     private mutating func checkContact(_ machine: NodeMachine, _ index: Int, at now: Instant) {
         let timeout = machine.configuration.consensus.electionTimeout.lowerBound + .seconds(2)
         // After a pause, a node reads old messages late.
-        guard alone.lasts(timeout, of: index, at: now),
-            asleep.isSteady(index, for: timeout, at: now)
-        else { return }
+        guard alone.lasts(timeout, of: index, at: now), asleep.isSteady(index, for: timeout, at: now) else { return }
         broken("\(machine.configuration.local) leads, and hears no majority for \(timeout)")
     }
 
     /// A leader must not propose a launch while an older generation runs on a node of the last launch. Only nodes that
     /// the leader considers alive count.
-    private mutating func checkProposals(
-        _ machine: NodeMachine, _ index: Int, hosts: [SimulatedHost]
-    ) {
+    private mutating func checkProposals(_ machine: NodeMachine, _ index: Int, hosts: [SimulatedHost]) {
         var next = read[index].next
         while next <= machine.consensus.lastIndex {
             defer { next = next.next }
             for new in hosts[index].entry(at: next)?.rows(of: "instance") as [Instance]? ?? []
-            where new.launchedAt != nil
-                && new.generation > machine.state.record(of: new.name).lastGeneration
-            {
+            where new.launchedAt != nil && new.generation > machine.state.record(of: new.name).lastGeneration {
                 checkProposal(of: new, machine, hosts: hosts)
             }
         }
         read[index] = machine.consensus.lastIndex
     }
 
-    private mutating func checkProposal(
-        of new: Instance, _ machine: NodeMachine, hosts: [SimulatedHost]
-    ) {
+    private mutating func checkProposal(of new: Instance, _ machine: NodeMachine, hosts: [SimulatedHost]) {
         checkStore(new.assignment, machine.state)
         let held = machine.state.latest(of: new.name)?.nodes ?? []
         let present = machine.membership.members.filter {
@@ -257,9 +244,7 @@ struct Invariants {
 
     /// After the first one, a deployment may be committed only if an operator orders it, or as the fallback of one that
     /// does not fit.
-    private mutating func checkDeployment(
-        _ state: ReplicatedState, hosts: [SimulatedHost], at now: Instant
-    ) {
+    private mutating func checkDeployment(_ state: ReplicatedState, hosts: [SimulatedHost], at now: Instant) {
         guard state.revision > revision, let deployment = state.deployment else { return }
         revision = state.revision
         if case .undo(_, let failed, _) = state.revisions.last?.author {
@@ -277,12 +262,9 @@ struct Invariants {
             isApplyOrdered = true
             let closed = maintenance.everClosed.compactMap { indexOfNode[$0] }
             let usable = members(of: state).count {
-                !closed.contains($0)
-                    && !disturbances.lasted(.zero, of: $0, within: Self.lateAgreement, at: now)
+                !closed.contains($0) && !disturbances.lasted(.zero, of: $0, within: Self.lateAgreement, at: now)
             }
-            if usable >= wanted.profile.leastNodeCount, !hasFailedRepeatedly,
-                state.servingFallback == nil
-            {
+            if usable >= wanted.profile.leastNodeCount, !hasFailedRepeatedly, state.servingFallback == nil {
                 broken("a fallback begins, although \(usable) nodes are usable")
             }
         } else if revision > 1, !isScaleOrdered, !orderedDeployments.contains(deployment) {
@@ -325,9 +307,7 @@ struct Invariants {
     }
 
     /// Two nodes must not apply different entries at the same log index.
-    private mutating func checkEntries(
-        _ first: LogIndex, _ last: LogIndex, _ node: NodeID, log: SimulatedHost
-    ) {
+    private mutating func checkEntries(_ first: LogIndex, _ last: LogIndex, _ node: NodeID, log: SimulatedHost) {
         var index = first
         while index <= last {
             if let entry = log.entry(at: index) {
@@ -352,9 +332,7 @@ struct Invariants {
     }
 
     /// An epoch has only one plan. No node has two ranks of a group. Every change has a reason.
-    private mutating func checkState(
-        _ state: ReplicatedState, hosts: [SimulatedHost], at now: Instant
-    ) {
+    private mutating func checkState(_ state: ReplicatedState, hosts: [SimulatedHost], at now: Instant) {
         if let plan = state.plan {
             if let known = plans[plan.epoch] {
                 if known != plan { broken("epoch \(plan.epoch) has two plans") }
@@ -371,9 +349,7 @@ struct Invariants {
         for old in state.retired where !self[Launch(old)].hasRetired {
             self[Launch(old)].hasRetired = true
             // A retirement needs the same reasons as an end. A successor that is given up needs no other reason.
-            if let reason = old.retirement?.reason,
-                old.generation <= state.record(of: old.name).generation
-            {
+            if let reason = old.retirement?.reason, old.generation <= state.record(of: old.name).generation {
                 checkEnd(old, reason, state, hosts: hosts, at: now)
             }
         }
@@ -452,16 +428,13 @@ struct Invariants {
 
     /// A shard may be started only once, by the node that has its rank in the committed launch. All older generations
     /// that this node knows must be gone, and no other shard of the group may run there.
-    mutating func launched(
-        _ shard: ShardID, _ spec: LaunchSpec?, on node: NodeID, beside older: ShardID?
-    ) {
+    mutating func launched(_ shard: ShardID, _ spec: LaunchSpec?, on node: NodeID, beside older: ShardID?) {
         if let holder = holders[shard] {
             broken("\(shard) was launched twice: on \(holder) and on \(node)")
         }
         holders[shard] = node
         let history = self[Launch(shard)]
-        guard let ranks = history.group?.ranks, shard.rank.value < ranks.count,
-            ranks[shard.rank.value].node == node
+        guard let ranks = history.group?.ranks, shard.rank.value < ranks.count, ranks[shard.rank.value].node == node
         else {
             broken("\(node) starts \(shard), although no committed launch gives it this rank")
             return
@@ -490,9 +463,7 @@ struct Invariants {
     }
 
     /// A rank with dies may start only after a successful examination of its node.
-    mutating func launchedThroughGate(
-        _ shard: ShardID, on node: NodeID, isGateOn: Bool
-    ) {
+    mutating func launchedThroughGate(_ shard: ShardID, on node: NodeID, isGateOn: Bool) {
         if isGateOn, !self[Launch(shard)].examined.contains(node) {
             broken("\(shard) is launched without a successful examination of \(node)")
         }
@@ -516,13 +487,9 @@ struct Invariants {
 
     /// An agent may act only on entries that are on its own disk. Otherwise it would not know the reason after a
     /// restart.
-    mutating func acts(
-        _ node: NodeID, on shard: ShardID, isLaunch: Bool, disk: DurableState
-    ) {
+    mutating func acts(_ node: NodeID, on shard: ShardID, isLaunch: Bool, disk: DurableState) {
         let history = self[Launch(shard)]
-        guard let reason = isLaunch ? history.launchedAt : history.endedAt,
-            reason > disk.lastIndex
-        else { return }
+        guard let reason = isLaunch ? history.launchedAt : history.endedAt, reason > disk.lastIndex else { return }
         broken(
             "\(node) \(isLaunch ? "starts" : "stops") \(shard) by entry \(reason), and its disk ends "
                 + "at \(disk.lastIndex)")
@@ -578,9 +545,8 @@ extension Invariants.Launch {
 extension LogEntry {
     /// The rows of one table that this entry writes.
     func rows<Row: CBORCodable>(of table: String) -> [Row] {
-        (transaction?.writes ?? []).filter { $0.key.hasPrefix("\(table)/") }.compactMap(\.value)
-            .compactMap {
-                try? Row(decoding: $0)
-            }
+        (transaction?.writes ?? []).filter { $0.key.hasPrefix("\(table)/") }.compactMap(\.value).compactMap {
+            try? Row(decoding: $0)
+        }
     }
 }

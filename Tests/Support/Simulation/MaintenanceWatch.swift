@@ -7,7 +7,8 @@ import Planning
 struct MaintenanceWatch {
     /// All nodes that an operator has ever drained. Groups on them may end for that reason.
     var drained: Set<NodeID> = []
-    /// All nodes that an operator has ever cordoned, or on which the launch gate has found an error. A fallback may begin for that reason.
+    /// All nodes that an operator has ever cordoned, or on which the launch gate has found an error. A fallback may
+    /// begin for that reason.
     var everClosed: Set<NodeID> = []
 
     mutating func note(_ state: ReplicatedState) {
@@ -25,8 +26,7 @@ struct MaintenanceWatch {
                         $0.name == group.name && $0.rank(on: node) == rank
                     })
                 else { continue }
-                return
-                    "\(node) is cordoned, and epoch \(plan.epoch) gives it rank \(rank) of \(group.name)"
+                return "\(node) is cordoned, and epoch \(plan.epoch) gives it rank \(rank) of \(group.name)"
             }
         }
         return nil

@@ -51,9 +51,7 @@ struct PromiseWatch {
         let kept = host.disk.hardState
         let ballot = Ballot(disk: host.diskID, term: kept.term)
         if let candidate = given[ballot], kept.votedFor != candidate {
-            return
-                "the vote of \(machine.local) for \(candidate) in term \(kept.term) is gone from "
-                + "its disk"
+            return "the vote of \(machine.local) for \(candidate) in term \(kept.term) is gone from " + "its disk"
         }
         guard machine.term == kept.term, machine.vote == kept.votedFor else {
             return "\(machine.local) starts without the vote that its disk holds"

@@ -20,8 +20,7 @@ struct RosterWatch {
         for instance in new.roster.isAgreed ? new.running : []
         where old.instance(instance.id) == nil {
             if let outsider = instance.nodes.first(where: { !new.roster.contains($0) }) {
-                return
-                    "\(instance.name) is launched with \(outsider), which is not a node of the cluster"
+                return "\(instance.name) is launched with \(outsider), which is not a node of the cluster"
             }
         }
         return nil

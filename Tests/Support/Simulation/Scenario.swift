@@ -19,20 +19,16 @@ extension SimulationConfiguration {
     /// scenarios with a transfer store runs it as a separate process, and three in ten use the real engine.
     /// - Throws: an error if there is no profile with that name.
     public static func scenario(
-        seed: UInt64, profileName: String? = nil, nodeCount: Int? = nil,
-        asPublished: Bool = false
+        seed: UInt64, profileName: String? = nil, nodeCount: Int? = nil, asPublished: Bool = false
     ) throws(UnknownProfile) -> SimulationConfiguration {
         var generator = SeededGenerator(seed: seed ^ 0x5CE4_A210)
         let drawn = generator.pick(profileNames)
         let spares = Int.random(in: 0...2, using: &generator)
         let profile = try profile(named: profileName ?? drawn)
-        let deployment = Deployment(
-            profile: profile, modelPath: "/models/glm-5.1",
-            engine: .rehearsal)
+        let deployment = Deployment(profile: profile, modelPath: "/models/glm-5.1", engine: .rehearsal)
         let many = generator.chance(0.01) ? Int.random(in: 10...100, using: &generator) : 0
         var configuration = SimulationConfiguration(
-            seed: seed, nodeCount: nodeCount ?? max(profile.nodeCount + spares, many),
-            deployment: deployment)
+            seed: seed, nodeCount: nodeCount ?? max(profile.nodeCount + spares, many), deployment: deployment)
         configuration.draw(using: &generator)
         if asPublished { return configuration }
         if profile.store != nil, generator.chance(0.2) { configuration.givesStoreAProcess() }
@@ -58,7 +54,8 @@ extension SimulationConfiguration {
     private mutating func drawAvailability() {
         var generator = SeededGenerator(seed: seed ^ 0xFAB_41C)
         memfabric = generator.pick(SimulatedFabric.versions)
-        // A joint restart comes only when nothing serves. With several prefill groups, the others would go on without one.
+        // A joint restart comes only when nothing serves. With several prefill groups, the others would go on without
+        // one.
         breaksLoneRestarts = generator.chance(0.1) && profile.groups(of: .prefill) == 1
         // The leader knows nothing of a generation that served only for a moment. Then a regular test request must find
         // the broken pair.
@@ -73,8 +70,7 @@ extension SimulationConfiguration {
     var hasFallback: Bool {
         get { !deployment.fallbacks.isEmpty }
         set {
-            guard newValue, profile.role(.mixed) == nil,
-                let mixed = try? Self.profile(named: Self.fallbackName)
+            guard newValue, profile.role(.mixed) == nil, let mixed = try? Self.profile(named: Self.fallbackName)
             else { return deployment.fallbacks = [] }
             deployment.fallbacks = [mixed]
             deployment.scale(to: [.router: profile.groups(of: .router)])
@@ -99,10 +95,8 @@ extension SimulationConfiguration {
         hangChance = generator.pick([0.15, 0.15, 0.8])
         newcomerCount = generator.pick([0, 0, 1, 2])
         let mix = FaultMix(using: &generator)
-        faults = mix.faults(
-            from: quietStart, for: faultPeriod, nodeCount: hostCount, using: &generator)
-        faults += FaultMix.maintenance(
-            from: quietStart, for: faultPeriod, nodeCount: nodeCount, seed: seed)
+        faults = mix.faults(from: quietStart, for: faultPeriod, nodeCount: hostCount, using: &generator)
+        faults += FaultMix.maintenance(from: quietStart, for: faultPeriod, nodeCount: nodeCount, seed: seed)
         faults += FaultMix.disorder(from: quietStart, for: faultPeriod, seed: seed)
     }
 

@@ -60,8 +60,7 @@ extension SimulationConfiguration {
         // seed.
         let isWhole = word("engine") != nil
         do {
-            self = try .scenario(
-                seed: seed, profileName: profile, nodeCount: nodes, asPublished: isWhole)
+            self = try .scenario(seed: seed, profileName: profile, nodeCount: nodes, asPublished: isWhole)
         } catch {
             throw ScenarioError(line: 1, what: "\(error)")
         }

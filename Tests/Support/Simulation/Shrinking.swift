@@ -34,8 +34,7 @@ public struct Shrinker {
     /// The message without names and numbers. Equal results mean the same kind of failure.
     static func kind(of violation: String) -> String {
         let words = violation.prefix { $0 != ":" }.split(separator: " ")
-        return words.filter { word in !word.contains { $0.isNumber || $0 == "-" } }
-            .prefix(8).joined(separator: " ")
+        return words.filter { word in !word.contains { $0.isNumber || $0 == "-" } }.prefix(8).joined(separator: " ")
     }
 
     /// Runs the scenario. If it fails in the same way, it becomes the smallest one.
@@ -43,8 +42,7 @@ public struct Shrinker {
         guard runs < runLimit else { return false }
         runs += 1
         var simulation = ClusterSimulation(candidate)
-        guard let violation = simulation.run().violation, Self.kind(of: violation) == kind
-        else { return false }
+        guard let violation = simulation.run().violation, Self.kind(of: violation) == kind else { return false }
         smallest = candidate
         self.violation = violation
         return true

@@ -83,8 +83,7 @@ struct SimulatedNetwork {
     /// Whether there is a problem with the connections of a node. Late frames of other nodes and a wrong order do not
     /// count.
     func isDisturbed(_ node: Int) -> Bool {
-        loss > 0 || slowSenders.contains(node)
-            || (0..<nodeCount).contains { $0 != node && self[Pair($0, node)].isCut }
+        loss > 0 || slowSenders.contains(node) || (0..<nodeCount).contains { $0 != node && self[Pair($0, node)].isCut }
     }
 
     /// When a frame arrives that is sent now. Nil if it is lost.

@@ -4,8 +4,8 @@
 import Base
 import Consensus
 
-/// The write with the given number, counted from 1. It contains a vote in the term with that
-/// number, and entries. Sometimes it removes an entry, or a snapshot replaces the earlier entries.
+/// The write with the given number, counted from 1. It contains a vote in the term with that number, and entries.
+/// Sometimes it removes an entry, or a snapshot replaces the earlier entries.
 func step(_ number: UInt64, after state: DurableState) -> PersistRequest {
     let term = Term(number)
     var last = state.lastIndex
@@ -22,8 +22,7 @@ func step(_ number: UInt64, after state: DurableState) -> PersistRequest {
     let entries = (0..<number % 4).map { offset in
         LogEntry(
             index: LogIndex(last.value + offset + 1), term: term,
-            payload: .command(
-                [UInt8](repeating: UInt8(truncatingIfNeeded: number), count: Int(offset) * 90)))
+            payload: .command([UInt8](repeating: UInt8(truncatingIfNeeded: number), count: Int(offset) * 90)))
     }
     return PersistRequest(
         token: PersistToken(number), snapshot: snapshot, truncateFrom: truncateFrom,

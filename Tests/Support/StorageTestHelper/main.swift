@@ -13,8 +13,7 @@ import Glibc
 import Storage
 import Synchronization
 
-/// A store between two restarts. It continues from the data on disk, with several writes pending at
-/// a time.
+/// A store between two restarts. It continues from the data on disk, with several writes pending at a time.
 final class Writer {
     let loop: Loop
     let store: DurableStore
@@ -57,8 +56,7 @@ func writeForEver(_ directory: String) throws {
     writer.loop.run()
 }
 
-/// Kills the process before a certain call. A signal from another process would arrive at a random
-/// moment.
+/// Kills the process before a certain call. A signal from another process would arrive at a random moment.
 func die(in directory: String, atCall last: Int) {
     let calls = Atomic<Int>(0)
     DiskGate.setGuard(of: directory) { _ in
@@ -96,8 +94,7 @@ func fill(_ directory: String) throws {
             guard writer.loop.run(within: .seconds(10), until: { isAnswered }) else { exit(72) }
         }
         guard case .failed(let error) = failure, error.name == "ENOSPC" else { exit(73) }
-        // The disk has space again, but its content is uncertain. So this store must write nothing
-        // more.
+        // The disk has space again, but its content is uncertain. So this store must write nothing more.
         try Files.remove(ballast)
         writer.write { result in
             guard case .failure(.closedByFailure) = result else { exit(74) }

@@ -46,14 +46,11 @@ struct HistoryRun {
         return true
     }
 
-    private static func result(
-        of scenario: SimulationConfiguration, _ options: Options
-    ) -> SimulationResult {
+    private static func result(of scenario: SimulationConfiguration, _ options: Options) -> SimulationResult {
         var scenario = scenario
         if options.hours != nil { scenario.endures() }
         var simulation = ClusterSimulation(
-            scenario, keepsTranscript: options.has("--trace"),
-            keepsCoverage: options.has("--coverage"))
+            scenario, keepsTranscript: options.has("--trace"), keepsCoverage: options.has("--coverage"))
         guard let hours = options.hours else { return simulation.run() }
         return simulation.endure(.seconds(3600 * hours)) { lived in
             guard Int(lived.inSeconds) % 7200 < Int(ClusterSimulation.mixPeriod.inSeconds) else {
@@ -63,9 +60,7 @@ struct HistoryRun {
         }
     }
 
-    private mutating func holds(
-        _ scenario: SimulationConfiguration, _ result: SimulationResult
-    ) -> Bool {
+    private mutating func holds(_ scenario: SimulationConfiguration, _ result: SimulationResult) -> Bool {
         for line in result.transcript { print(line) }
         histories += 1
         steps += result.steps

@@ -53,8 +53,7 @@ struct Options {
         guard let words = self["--hours"] else { return }
         hours = Int(words)
         guard let hours, (1...10_000).contains(hours), !has("--scenario"), !has("--shrink") else {
-            throw PlainError(
-                "--hours takes a number and cannot be used with --scenario or --shrink")
+            throw PlainError("--hours takes a number and cannot be used with --scenario or --shrink")
         }
     }
 
@@ -82,8 +81,7 @@ struct Options {
                 }
                 let (profile, nodes) = (self["--profile"], self["--nodes"].flatMap { Int($0) })
                 let scenario = { seed throws(UnknownProfile) in
-                    try SimulationConfiguration.scenario(
-                        seed: seed, profileName: profile, nodeCount: nodes)
+                    try SimulationConfiguration.scenario(seed: seed, profileName: profile, nodeCount: nodes)
                 }
                 // Whether a profile exists does not depend on the seed.
                 _ = try scenario(seeds.lowerBound)

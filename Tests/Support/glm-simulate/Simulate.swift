@@ -1,5 +1,5 @@
-// glm-simulate: whole clusters in simulated time, one history per seed. A failing test prints the
-// command that replays its seed.
+// glm-simulate: whole clusters in simulated time, one history per seed. A failing test prints the command that replays
+// its seed.
 
 import Base
 import Glibc

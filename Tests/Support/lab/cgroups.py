@@ -13,7 +13,8 @@ from .network import isolated
 
 def hierarchies():
     """The path, type and options of each mounted cgroup hierarchy."""
-    return [line.split() for line in run("findmnt", "-nlt", "cgroup,cgroup2", "-o", "TARGET,FSTYPE,OPTIONS").stdout.splitlines()]
+    return [line.split()
+            for line in run("findmnt", "-nlt", "cgroup,cgroup2", "-o", "TARGET,FSTYPE,OPTIONS").stdout.splitlines()]
 
 
 @contextlib.contextmanager

@@ -1,4 +1,5 @@
-"""HTTP requests, and a client that streams chats and checks their answers. No request is repeated, and none uses a proxy."""
+"""HTTP requests, and a client that streams chats and checks their answers. No request is repeated, and none uses a
+proxy."""
 
 import concurrent.futures
 import contextlib
@@ -26,13 +27,15 @@ def request(url, body=None, method=None, headers=(), timeout=60, source=None, un
         if body is None:
             connection.request(method or "GET", path, headers=dict(headers))
         else:
-            connection.request(method or "POST", path, json.dumps(body), {"Content-Type": "application/json", **dict(headers)})
+            connection.request(method or "POST", path, json.dumps(body),
+                               {"Content-Type": "application/json", **dict(headers)})
         with connection.getresponse() as response:
             yield response
 
 
 def ask(url, body=None, **options):
-    """The status and the text of an answer. If no whole answer arrives, the status is None and the text is the error."""
+    """The status and the text of an answer. If no whole answer arrives, the status is None and the text is the
+    error."""
     try:
         with request(url, body, **options) as response:
             return response.status, response.read().decode(errors="replace")

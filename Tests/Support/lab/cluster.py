@@ -34,14 +34,16 @@ class Node:
     def configure(self, file=None, **settings):
         """Writes the settings of the cluster with these changes, and returns the file. None removes a setting."""
         settings = {"node": self.name, "http_listen": f"{self.address}:7601"} | self.cluster.settings | settings
-        return write(file or self.file, json.dumps({key: value for key, value in settings.items() if value is not None}), 0o600)
+        return write(
+            file or self.file, json.dumps({key: value for key, value in settings.items() if value is not None}), 0o600)
 
     def start(self, *wrapper, **settings):
         """Starts an agent. `wrapper` is a command that runs it, such as `env A=b`."""
         # A namespace ends with all its processes. On loopback, the engines end with the input of their agent.
         options = [] if isinstance(self.cluster.network, Network) else ["--with-input"]
         command = [*self.cluster.wrapper, *wrapper, PROGRAM, "run", *options, "--config", self.configure(**settings)]
-        self.agent = self.cluster.spawn(self.log, *self.inside(*command), stdin=subprocess.PIPE if options else subprocess.DEVNULL)
+        self.agent = self.cluster.spawn(self.log, *self.inside(*command), stdin=subprocess.PIPE
+                                        if options else subprocess.DEVNULL)
 
     def end(self, how=signal.SIGKILL):
         """Ends only the agent, and returns its exit code. Its shims and engines go on."""
@@ -68,8 +70,10 @@ class Node:
         return text if status == 200 else None
 
     def order_member(self, order, node, address=None):
-        """Gives an order about a member, as `apply` and `maintain` do. Returns the status and the text of the answer."""
-        return ask("http://agent/v1/members", {"order": order, "node": node, "address": address}, unix_socket=self.socket, timeout=20)
+        """Gives an order about a member, as `apply` and `maintain` do. Returns the status and the text of the
+        answer."""
+        return ask("http://agent/v1/members", {"order": order, "node": node, "address": address},
+                   unix_socket=self.socket, timeout=20)
 
     def status(self, timeout=10):
         """Empty if the agent does not answer."""
@@ -97,8 +101,8 @@ class Cluster(contextlib.ExitStack):
         self.settings = {
             "cluster": "lab", "nodes": [{"name": node.name, "address": node.address} for node in self.nodes],
             "secret_file": str(write(self.directory / "secret", os.urandom(32).hex(), 0o600)),
-            "state_directory": "state", "control_socket": "agent.sock", "engine": "rehearsal", "model_path": "/nonexistent/weights",
-            "host_tuning": "off"} | settings
+            "state_directory": "state", "control_socket": "agent.sock", "engine": "rehearsal",
+            "model_path": "/nonexistent/weights", "host_tuning": "off"} | settings
 
     def _wait_for_shims(self):
         pattern = f" shim {re.escape(str(self.directory))}/"
@@ -153,8 +157,9 @@ class Cluster(contextlib.ExitStack):
 
     def wait_until_ready(self, seconds=120):
         """Waits until every agent that runs says so."""
-        wait_for("a ready cluster", lambda: all(node.status().get("ready") for node in self.running() or self.nodes), seconds,
-                 pause=0.5, details=lambda: self.glm("status", check=False).stdout or self.nodes[0].log.read_text()[-2000:])
+        wait_for("a ready cluster", lambda: all(node.status().get("ready") for node in self.running() or self.nodes),
+                 seconds, pause=0.5, details=lambda: self.glm("status", check=False).stdout
+                 or self.nodes[0].log.read_text()[-2000:])
 
     def shard(self, name):
         """The directory of a shard such as decode-0.g1.r0. Protocols/shim.md describes its files."""

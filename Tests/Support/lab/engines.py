@@ -18,7 +18,8 @@ ADMIN_KEY = "key-of-the-lab"
 
 
 class Rehearsal:
-    """The rehearsal engine, which the agents take for SGLang. `router` is the real `sglang_router` or a stand-in for `sgl-router`."""
+    """The rehearsal engine, which the agents take for SGLang. `router` is the real `sglang_router` or a stand-in for
+    `sgl-router`."""
 
     name, weights = "rehearsal", "/nonexistent/weights"
     is_old, settings = False, {}
@@ -33,8 +34,8 @@ class Rehearsal:
         for name, version in ("sglang", SGLANG), ("memfabric_hybrid", MEMFABRIC):
             write(directory / f"wheels/{name}-{version}.dist-info/METADATA", f"Name: {name}\nVersion: {version}\n")
         cluster.settings["overrides"]["environment"] |= {
-            "GLM_REHEARSAL_LOAD_SECONDS": self.load_seconds, "GLM_REHEARSAL_SGLANG": SGLANG, "GLM_REHEARSAL_MEMFABRIC": MEMFABRIC,
-            "GLM_REHEARSAL_ANSWER": "weights"}
+            "GLM_REHEARSAL_LOAD_SECONDS": self.load_seconds, "GLM_REHEARSAL_SGLANG": SGLANG,
+            "GLM_REHEARSAL_MEMFABRIC": MEMFABRIC, "GLM_REHEARSAL_ANSWER": "weights"}
         python = f'"{ROOT}/.build/venv/bin/python"'
         if self._router == "sgl-router":
             # Without the packages of its site, this Python has no sglang_router.
@@ -48,8 +49,8 @@ class Rehearsal:
         """A single engine outside of the cluster computes the right answer."""
         url, question = "http://127.0.0.1:30000", Question(" ".join(["word"] * words), tokens)
         engine = self._cluster.spawn(
-            "reference.log", PROGRAM, "rehearsal-engine", "python3", "-m", "sglang.launch_server", "--model-path", self.weights,
-            env={"GLM_REHEARSAL_ANSWER": "weights", "GLM_REHEARSAL_LOAD_SECONDS": "0"})
+            "reference.log", PROGRAM, "rehearsal-engine", "python3", "-m", "sglang.launch_server", "--model-path",
+            self.weights, env={"GLM_REHEARSAL_ANSWER": "weights", "GLM_REHEARSAL_LOAD_SECONDS": "0"})
         wait_for("the single engine", lambda: ask(f"{url}/health")[0] == 200)
         reference = chat(url, question)
         engine.kill()
@@ -65,7 +66,8 @@ class Rehearsal:
 
 
 class SGLang:
-    """SGLang on the CPU, as Tests/System/RealEngine/install has installed it. Its README says what `saves_cpu` changes."""
+    """SGLang on the CPU, as Tests/System/RealEngine/install has installed it. Its README says what `saves_cpu`
+    changes."""
 
     name, home = "sglang", ROOT / ".build/real-engine"
     load_seconds = None  # It depends on the machine.
@@ -94,7 +96,8 @@ class SGLang:
         with open(f"{self.weights}/answers.json") as file:
             prompt, answer = json.load(file).get(str(words), ("", []))
         if len(answer) < tokens:
-            raise LabError(f"add a prompt of {words} words and {tokens} tokens to Tests/System/RealEngine/make_model.py")
+            raise LabError(
+                f"add a prompt of {words} words and {tokens} tokens to Tests/System/RealEngine/make_model.py")
         return Question(prompt, tokens, " ".join(answer[:tokens]))
 
     def fail_one_write(self, group):

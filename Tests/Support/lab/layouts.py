@@ -1,4 +1,5 @@
-"""The layouts of a service. Each has a published profile, and a tiny one with the same groups that SGLang runs on a CPU."""
+"""The layouts of a service. Each has a published profile, and a tiny one with the same groups that SGLang runs on a
+CPU."""
 
 from typing import NamedTuple
 
@@ -18,9 +19,12 @@ class Layout(NamedTuple):
 
 LAYOUTS = {
     "mixed": Layout({"mixed": (1, 2)}, {"profile": MIXED}),
-    "1P1D": Layout({"prefill": (1, 2), "decode": (1, 2)}, {"profile": "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms", "fallback": [MIXED]}),
-    "2P1D": Layout({"prefill": (2, 2), "decode": (1, 2)}, {"profile": "glm-5.1-w4a8-2p1d-48p-in128k-out1k-prefix90-50ms"}),
-    "4P1D": Layout({"prefill": (4, 1), "decode": (1, 2)}, {"profile": "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms"}),
+    "1P1D": Layout({"prefill": (1, 2), "decode": (1, 2)},
+                   {"profile": "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms", "fallback": [MIXED]}),
+    "2P1D": Layout({"prefill": (2, 2), "decode": (1, 2)},
+                   {"profile": "glm-5.1-w4a8-2p1d-48p-in128k-out1k-prefix90-50ms"}),
+    "4P1D": Layout({"prefill": (4, 1), "decode": (1, 2)},
+                   {"profile": "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms"}),
     "three nodes": Layout({"prefill": (1, 1), "decode": (1, 2)}),
     "two nodes": Layout({"prefill": (1, 1), "decode": (1, 1)}),
     "two mixed": Layout({"mixed": (2, 1)}),
@@ -29,7 +33,8 @@ LAYOUTS = {
 COMMON = {
     "profile": "tiny", "model": "a tiny GLM-5", "hardware": "CPU", "sglang": ">=1.0",
     "command": ["python3", "-m", "sglang.launch_server"],
-    "environment": {"GLOO_SOCKET_IFNAME": "{interface}", "HCCL_SOCKET_IFNAME": "={interface}", "SGLANG_HOST_IP": "{address}"},
+    "environment": {"GLOO_SOCKET_IFNAME": "{interface}", "HCCL_SOCKET_IFNAME": "={interface}",
+                    "SGLANG_HOST_IP": "{address}"},
     "arguments": {
         "--model-path": "{model}", "--served-model-name": "glm-5", "--host": "{address}", "--port": "{http_port}",
         "--dist-init-addr": "{dist_init}", "--nnodes": "{nodes}", "--node-rank": "{rank}",
@@ -53,10 +58,12 @@ def tiny_role(role, groups, nodes):
     if role == "prefill":
         found["ports"] |= {"http": 8000, "bootstrap": 8998}
         # A pass on a CPU blocks the scheduler, so the overlap schedule would report each result one pass late.
-        arguments |= {"--pp-size": nodes, "--disable-overlap-schedule": True, "--disaggregation-bootstrap-port": "{bootstrap_port}"}
+        arguments |= {"--pp-size": nodes, "--disable-overlap-schedule": True,
+                      "--disaggregation-bootstrap-port": "{bootstrap_port}"}
     else:
         # The default backup needs CUDA.
-        arguments |= {"--tp-size": nodes, "--watchdog-timeout": 9000, "--disaggregation-decode-retraction-backup": "cpu_tensor"}
+        arguments |= {"--tp-size": nodes, "--watchdog-timeout": 9000,
+                      "--disaggregation-decode-retraction-backup": "cpu_tensor"}
         if nodes > 1:
             # Without --enable-dp-lm-head, a pass needs an all-to-all operator that the CPU lacks.
             arguments |= {"--dp-size": nodes, "--enable-dp-attention": True, "--enable-dp-lm-head": True,

@@ -1,4 +1,5 @@
-"""The network of a test: loopback addresses, or nodes in network namespaces on one switch. Nodes are numbered from 1."""
+"""The network of a test: loopback addresses, or nodes in network namespaces on one switch. Nodes are numbered from
+1."""
 
 import contextlib
 import ctypes
@@ -18,7 +19,8 @@ PREPARE = 'ip link set lo up; mount -t tmpfs -o mode=755 lab /run; mount -t tmpf
 
 
 def isolated(*command):
-    """The command that runs `command` in new network, mount and process namespaces. Nothing of it remains, however it ends."""
+    """The command that runs `command` in new network, mount and process namespaces. Nothing of it remains, however it
+    ends."""
     as_root = ["--map-root-user"] if os.getuid() else []
     return ["setpriv", "--pdeathsig", "KILL", "unshare", *as_root, "--net", "--pid", "--mount-proc", "--kill-child",
             "env", f"{ISOLATED}=1", "bash", "-ec", PREPARE, "-", *command]
@@ -53,7 +55,8 @@ class Loopback(contextlib.AbstractContextManager):
 
 
 class Network(Loopback):
-    """Each node has a network namespace. The namespace of the test has the switch. The end of `with` kills all that runs on a node."""
+    """Each node has a network namespace. The namespace of the test has the switch. The end of `with` kills all that
+    runs on a node."""
 
     subnet = "198.18.0"
     # The address of the test itself.
@@ -117,7 +120,8 @@ class Network(Loopback):
 
     def kill_all(self, node):
         # A process may fork in the meantime.
-        wait_for(f"the end of all processes of node-{node}", lambda: not self.signal_all(node, signal.SIGKILL), pause=0.02)
+        wait_for(f"the end of all processes of node-{node}", lambda: not self.signal_all(node, signal.SIGKILL),
+                 pause=0.02)
 
     # Faults of links. Each function returns the time at which the fault took effect.
 
@@ -140,7 +144,8 @@ class Network(Loopback):
         return time.monotonic()
 
     def lose(self, node, percent, ways=("ingress",)):
-        """Drops this share of what the node sends. With `egress` among the ways, also of what it receives. 0 ends the loss."""
+        """Drops this share of what the node sends. With `egress` among the ways, also of what it receives. 0 ends the
+        loss."""
         load_random, keep_from = "32 0 0 4294963256", f"53 0 1 {round(percent / 100 * 2**32)}"
         self._filter(node, percent and ([load_random, keep_from, KEEP, DROP] if percent < 100 else [DROP]), ways)
         return time.monotonic()
@@ -149,4 +154,5 @@ class Network(Loopback):
         """Sets or removes a BPF program at a port of the switch. Not every kernel has netem."""
         run("tc", "qdisc", "add" if program else "delete", "dev", f"port{node}", "clsact")
         for way in ways if program else ():
-            run("tc", "filter", "add", "dev", f"port{node}", way, "bpf", "direct-action", "bytecode", ",".join([str(len(program)), *program]))
+            run("tc", "filter", "add", "dev", f"port{node}", way, "bpf", "direct-action", "bytecode",
+                ",".join([str(len(program)), *program]))

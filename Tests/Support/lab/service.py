@@ -1,4 +1,5 @@
-"""A cluster as users run it: each node in a network namespace, default timings, and two routers behind a floating address."""
+"""A cluster as users run it: each node in a network namespace, default timings, and two routers behind a floating
+address."""
 
 import json
 import pathlib
@@ -46,8 +47,8 @@ class Service(Cluster):
         # One more host is on the switch. It runs no agent.
         self.stranger = layout.nodes + spares + 1
         super().__init__(
-            Network(self.stranger), self.stranger - 1, engine="sglang", model_path=engine.weights, endpoint=f"{ADDRESS}:{PORT}",
-            launch_gate="off", overrides={"environment": {}})
+            Network(self.stranger), self.stranger - 1, engine="sglang", model_path=engine.weights,
+            endpoint=f"{ADDRESS}:{PORT}", launch_gate="off", overrides={"environment": {}})
         self.engine, self.url = engine, f"http://{ADDRESS}:{PORT}"
         self.is_tiny = is_tiny or not (layout.published and isinstance(engine, Rehearsal))
         # The nodes without power, and those on the other half of the switch.
@@ -64,11 +65,13 @@ class Service(Cluster):
         script = PYTHON.format(self.directory, *engine.install(self))
         for name in "python", "python3":
             write(self.directory / "bin" / name, script, 0o755)
-        self.environment |= {"PATH": f"{self.directory}/bin:{self.environment['PATH']}", "SGLANG_ADMIN_API_KEY": ADMIN_KEY}
+        self.environment |= {"PATH": f"{self.directory}/bin:{self.environment['PATH']}",
+                             "SGLANG_ADMIN_API_KEY": ADMIN_KEY}
 
     def set_times(self, **seconds):
         """Sets times of the engines that start later. `token=0.05` is GLM_REHEARSAL_TOKEN_SECONDS."""
-        self.settings["overrides"]["environment"] |= {f"GLM_REHEARSAL_{name.upper()}_SECONDS": value for name, value in seconds.items()}
+        self.settings["overrides"]["environment"] |= {f"GLM_REHEARSAL_{name.upper()}_SECONDS": value
+                                                      for name, value in seconds.items()}
 
     def start(self):
         for node in self.nodes:
@@ -109,10 +112,12 @@ class Service(Cluster):
 
     def holders(self):
         """The nodes with power whose kernel has the address."""
-        return [node for node in self.nodes if node not in self.lost and self.network.ip(node.number, "address", "show", "to", ADDRESS)]
+        return [node for node in self.nodes
+                if node not in self.lost and self.network.ip(node.number, "address", "show", "to", ADDRESS)]
 
     def find(self, target):
-        """The node and the process of `holder`, `standby`, a rank such as `decode-0/1`, or its child such as `decode-0/1/scheduler`."""
+        """The node and the process of `holder`, `standby`, a rank such as `decode-0/1`, or its child such as
+        `decode-0/1/scheduler`."""
         name, *path = target.split("/")
         if name in ("holder", "standby"):
             routers = (self.status() or self._last_status)["routers"]

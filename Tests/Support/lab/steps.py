@@ -1,4 +1,5 @@
-"""The steps of scenarios: faults, orders and waits. Most work with both engines. `Service.find` explains the targets."""
+"""The steps of scenarios: faults, orders and waits. Most work with both engines. `Service.find` explains the
+targets."""
 
 import concurrent.futures
 import inspect
@@ -51,8 +52,10 @@ class Steps:
 
     @classmethod
     def parse(cls, text):
-        """The method and the arguments of each step. `kill-shim holder, wait 3` is `kill_shim("holder")` and `wait("3")`."""
-        known = [name.replace("_", "-") for name in dir(cls) if name[0] != "_" and name not in ("parse", "perform", "finish")]
+        """The method and the arguments of each step. `kill-shim holder, wait 3` is `kill_shim("holder")` and
+        `wait("3")`."""
+        known = [name.replace("_", "-") for name in dir(cls)
+                 if name[0] != "_" and name not in ("parse", "perform", "finish")]
         steps = []
         for verb, *words in filter(None, map(str.split, text.split(","))):
             name, step = verb.replace("-", "_"), " ".join([verb, *words])
@@ -63,7 +66,8 @@ class Steps:
             except TypeError as error:
                 raise LabError(f"`{step}`: {error}") from None
             if not re.fullmatch(r"holder|standby|[^/]+/\d+(/.+)?", target) and (name, target) != ("lose", "again"):
-                raise LabError(f"`{step}`: a target is holder, standby, a rank such as decode-0/1, or its child such as decode-0/1/scheduler")
+                raise LabError(f"`{step}`: a target is holder, standby, a rank such as decode-0/1, "
+                               "or its child such as decode-0/1/scheduler")
             steps.append((name, words))
         return steps
 
@@ -75,7 +79,8 @@ class Steps:
         """Checks what must hold at the end of every scenario."""
         self.await_holders(1, 2)
         # The router may have hidden this error by a retry.
-        if any(b"has other weights" in log.read_bytes() for log in self.service.directory.glob("node-*/state/**/*.log")):
+        if any(b"has other weights" in log.read_bytes()
+               for log in self.service.directory.glob("node-*/state/**/*.log")):
             raise LabError("a request passed between engines with different weights")
 
     # Waits
@@ -112,7 +117,8 @@ class Steps:
         wait_for(f"{count} loads", lambda: len(self.service.loads()) >= int(count), self._load_limit)
 
     def await_holders(self, count, seconds):
-        wait_for(f"{count} holders of the address", lambda: len(self.service.holders()) == int(count), float(seconds), pause=0.05)
+        wait_for(f"{count} holders of the address", lambda: len(self.service.holders()) == int(count),
+                 float(seconds), pause=0.05)
 
     def await_end(self, shard):
         """The limit is shorter than drain_timeout, so a replaced shard must end because it has no requests."""
@@ -122,7 +128,8 @@ class Steps:
         """Waits until the output of a command has these words."""
         def output():
             return " ".join(self.service.glm(command, check=False).stdout.split())
-        wait_for(f"`{command}` to say: {' '.join(words)}", lambda: " ".join(words) in output(), 30, pause=1, details=output)
+        wait_for(f"`{command}` to say: {' '.join(words)}", lambda: " ".join(words) in output(), 30, pause=1,
+                 details=output)
 
     def expect_closed(self, group):
         """The firewall must refuse the test, which is no node."""
@@ -290,7 +297,8 @@ class Steps:
         """The running group reads other weights, so its answers are wrong."""
         status, text = ask(
             f"{self.service.group(group)['url']}/update_weights_from_disk",
-            {"model_path": f"{self.service.engine.weights}{suffix}", "flush_cache": False}, headers={"Authorization": f"Bearer {ADMIN_KEY}"})
+            {"model_path": f"{self.service.engine.weights}{suffix}", "flush_cache": False},
+            headers={"Authorization": f"Bearer {ADMIN_KEY}"})
         if status != 200:
             raise LabError(f"{group} does not take other weights: {text}")
 
@@ -340,7 +348,8 @@ class Steps:
             senders = ", ".join(other.address for other in (theirs if node in ours else ours))
             run(*node.inside(
                 "nft", "add table ip block; add chain ip block in { type filter hook input priority 0; }; "
-                f"add rule ip block in ip saddr {{ {senders} }} tcp sport != {UNBLOCKED_PORTS} tcp dport != {UNBLOCKED_PORTS} drop"))
+                f"add rule ip block in ip saddr {{ {senders} }} tcp sport != {UNBLOCKED_PORTS} tcp dport != "
+                f"{UNBLOCKED_PORTS} drop"))
 
     def unblock(self):
         for node in self._blocked:

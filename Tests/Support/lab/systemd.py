@@ -39,7 +39,8 @@ class SystemdNode(contextlib.ExitStack):
         return pathlib.Path(f"/proc/{self.pid}/root{path}")
 
     def sh(self, command, check=True):
-        return run("nsenter", "--all", "--target", self.pid, "env", "-i", "bash", "-ec", command, check=check).stdout.strip()
+        return run("nsenter", "--all", "--target", self.pid, "env", "-i", "bash", "-ec", command,
+                   check=check).stdout.strip()
 
     def agent(self):
         return self.sh("systemctl show --value -p MainPID glm-agent")
@@ -62,7 +63,8 @@ class NodesTest(unittest.TestCase):
         for key in ("key", "ssh_host_ed25519_key"):
             run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", cls.directory / key)
         cls.write("known", "* " + (cls.directory / "ssh_host_ed25519_key.pub").read_text())
-        cls.nodes = [cls.enterClassContext(SystemdNode(cls.network, number, cls.directory)) for number in cls.network.nodes]
+        cls.nodes = [cls.enterClassContext(SystemdNode(cls.network, number, cls.directory))
+                     for number in cls.network.nodes]
         cls.write("ssh", "IdentityFile key\nUserKnownHostsFile known\nHost node-2\nUser deployer\n"
                   + "".join(f"Host {node.name}\nHostName {node.address}\n" for node in cls.nodes))
         for node in cls.nodes:
@@ -78,8 +80,10 @@ class NodesTest(unittest.TestCase):
     def start(cls, *words, nodes=None, under=(), stdin=subprocess.DEVNULL):
         """Starts a command on the operator's machine, in the directory of its files."""
         return subprocess.Popen(
-            [*under, PROGRAM, words[0], *(["--nodes", nodes] if nodes else []), *words[1:]], env=os.environ | {"GLM_AGENT_SSH": "ssh -F ssh"},
-            cwd=cls.directory, stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True)
+            [*under, PROGRAM, words[0], *(["--nodes", nodes] if nodes else []), *words[1:]],
+            env=os.environ | {"GLM_AGENT_SSH": "ssh -F ssh"},
+            cwd=cls.directory, stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+            start_new_session=True)
 
     @classmethod
     def install(cls, *archives):

@@ -15,7 +15,8 @@ class ClusterTest(unittest.TestCase):
     def setUp(self):
         timing = {"backoff_initial": "500ms", "restart_budget": 2, "stable_view": "10m", "stop_grace": "2s"}
         self.cluster = cluster = self.enterContext(Cluster(Loopback(self.count), profile=self.profile, timing=timing))
-        self.nodes, self.directory, self.glm, self.status = cluster.nodes, cluster.directory, cluster.glm, cluster.status
+        self.nodes, self.directory, self.glm, self.status = (cluster.nodes, cluster.directory, cluster.glm,
+                                                             cluster.status)
         self.receivers = Receivers(cluster)
 
     def form(self, **settings):

@@ -41,12 +41,14 @@ class AccessTest(ClusterTest):
         return token
 
     def code(self, path, source="127.0.0.1", method="GET", **headers):
-        with request(f"http://{self.cluster[1].address}:7601{path}", method=method, headers=headers, source=source) as response:
+        with request(f"http://{self.cluster[1].address}:7601{path}", method=method, headers=headers,
+                     source=source) as response:
             return response.status
 
     def text(self, node, path, body=None, token="", source="127.0.0.1"):
         headers = {"Authorization": f"Bearer {token}"} if token else {}
-        with request(f"http://{self.cluster[node].address}:7601{path}", body, headers=headers, source=source) as response:
+        with request(f"http://{self.cluster[node].address}:7601{path}", body, headers=headers,
+                     source=source) as response:
             return response.read().decode()
 
     def command(self, line, at="node-1", token="", program=PROGRAM, **how):
@@ -113,7 +115,8 @@ class Roles(AccessTest):
 
         def check(*telling):
             for path in telling:
-                wait_for(f"the text in {path}", lambda: "PLANTED" in self.text("node-1", f"{path}?group=decode-0", token=reader))
+                wait_for(f"the text in {path}",
+                         lambda: "PLANTED" in self.text("node-1", f"{path}?group=decode-0", token=reader))
             answers = {(node.name, path): self.text(node.name, f"{path}?group=decode-0&shard=decode-0/1")
                        for node in self.nodes for path in paths}
             self.assertEqual([place for place, text in answers.items() if "PLANTED" in text], [])
@@ -122,10 +125,12 @@ class Roles(AccessTest):
         for log in self.directory.glob("node-?/state/shards/decode-0*/log/engine.log"):
             with log.open("a") as file:
                 file.write(FAILURE * 3)
-        self.assertRegex(check("/v1/status", "/v1/why", "/v1/problems")["node-1", "/v1/status"], r"times, at \S+ in tokenize")
+        self.assertRegex(check("/v1/status", "/v1/why", "/v1/problems")["node-1", "/v1/status"],
+                         r"times, at \S+ in tokenize")
         self.assertEqual(self.command("drill kill-shard decode-0/1 --yes").returncode, 0)
         wait_for("the restart", lambda: self.receivers.events("all", kind="ready", group="decode-0", generation=2))
-        shown = json.loads(check("/v1/status", "/v1/why", "/v1/events")["node-1", "/v1/why"])["last_failure"]["diagnosis"]
+        shown = (
+            json.loads(check("/v1/status", "/v1/why", "/v1/events")["node-1", "/v1/why"])["last_failure"]["diagnosis"])
         whole = json.loads(self.text("node-1", "/v1/why?group=decode-0", token=reader))["last_failure"]["diagnosis"]
         self.assertIn("PLANTED", whole["line"])
         for name in "kind", "title", "meaning", "remedy", "phase", "node", "rank", "frames":
@@ -168,7 +173,8 @@ class Roles(AccessTest):
             file.write((b"\xff" * 500 + b"\n") * 10000)
         large = self.command("logs decode-0/1 -n 10000")
         self.assertEqual((large.returncode, len(large.stdout) > 1000000), (0, True))
-        self.assertRegex(self.command("events").stdout, r"started the deployment \(asked by user (\S+ as )?daemon on node-1\)")
+        self.assertRegex(self.command("events").stdout,
+                         r"started the deployment \(asked by user (\S+ as )?daemon on node-1\)")
 
 
 class Revocation(AccessTest):
@@ -179,11 +185,13 @@ class Revocation(AccessTest):
         self.assertEqual(self.command("members revoke node-5 --yes").returncode, 0)
 
         def problems():
-            return [(problem["severity"], problem["title"]) for problem in json.loads(self.get("/v1/problems"))["problems"]]
+            return [(problem["severity"], problem["title"])
+                    for problem in json.loads(self.get("/v1/problems"))["problems"]]
         wait_for("the warning", lambda: problems() == [("warning", "The agent of the revoked node node-5 still runs")])
 
 
-# This takes the place of SGLang and of its router. It prints its secrets, as SGLang does, and runs the rehearsal engine.
+# This takes the place of SGLang and of its router. It prints its secrets, as SGLang does, and runs the rehearsal
+# engine.
 STAND_IN = """
 import os, subprocess, sys
 print("arguments:", sys.argv, "token:", os.environ.get("HF_TOKEN"), flush=True)
@@ -197,8 +205,8 @@ sys.exit(subprocess.call([os.environ["PROGRAM"], "rehearsal-engine", "python3", 
 class Secrets(AccessTest):
     def plant(self):
         for name, text in {
-            "sglang/launch_server.py": STAND_IN, "sglang_router/launch_router.py": STAND_IN, "sglang_router/__init__.py": "",
-            "sglang-1.0.1.dist-info/METADATA": "Name: sglang\nVersion: 1.0.1\n",
+            "sglang/launch_server.py": STAND_IN, "sglang_router/launch_router.py": STAND_IN,
+            "sglang_router/__init__.py": "", "sglang-1.0.1.dist-info/METADATA": "Name: sglang\nVersion: 1.0.1\n",
         }.items():
             write(self.directory / "python" / name, text)
         (self.directory / "secret").write_text("PLANTED-cluster-secret-of-32-bytes")
@@ -206,11 +214,14 @@ class Secrets(AccessTest):
         self.receivers.listen(8080)
         key = {"--api-key": "PLANTED-api-key"}
         self.cluster.settings |= {
-            "engine": "sglang", "ascend_environment": "inherit", "launch_gate": "off", "model_path": str(self.directory),
-            "overrides": {"source": [], "environment": {"HF_TOKEN": "PLANTED-variable"}, "arguments": key, "router": {"arguments": key}},
+            "engine": "sglang", "ascend_environment": "inherit", "launch_gate": "off",
+            "model_path": str(self.directory),
+            "overrides": {"source": [], "environment": {"HF_TOKEN": "PLANTED-variable"}, "arguments": key,
+                          "router": {"arguments": key}},
             "allow": {"settings": ["--api-key"]},
             "notify": [{"url": "http://127.0.0.1:8080/all/PLANTED-url"},
-                       {"url": "http://127.0.0.1:8081/?access_token=PLANTED-url", "format": "dingtalk", "secret": "PLANTED-signing"}]}
+                       {"url": "http://127.0.0.1:8081/?access_token=PLANTED-url", "format": "dingtalk",
+                        "secret": "PLANTED-signing"}]}
 
     def test_planted_secrets_appear_in_no_argument_log_answer_bundle_or_message(self):
         self.plant()
@@ -224,8 +235,8 @@ class Secrets(AccessTest):
         applied = self.command("apply new.yaml --yes --at-once")
         self.assertEqual(applied.returncode, 0, applied.stdout)
         self.wait_until_ready()
-        for line in ["status", "members", "plan", "events", "events --restarts", "why", "why decode-0 -v", "top", "doctor",
-                     "inventory", "notify", "deployment", "deployment --history"]:
+        for line in ["status", "members", "plan", "events", "events --restarts", "why", "why decode-0 -v",
+                     "top", "doctor", "inventory", "notify", "deployment", "deployment --history"]:
             texts[line] = self.command(line).stdout + self.command(f"{line} --json").stdout
         texts["metrics"], texts["messages"] = self.get("/metrics"), str(self.receivers.messages)
         self.assertIn("asked by token ci", texts["messages"])
@@ -242,7 +253,8 @@ class Secrets(AccessTest):
         self.assertEqual({place: line for place, text in texts.items() for line in text.splitlines()
                           if "PLANTED" in line or token in line}, {})
         # The launch records and the agreed log need the key.
-        holders = [file for file in self.directory.glob("node-?/state/**/*") if file.is_file() and b"PLANTED" in file.read_bytes()]
+        holders = [file for file in self.directory.glob("node-?/state/**/*")
+                   if file.is_file() and b"PLANTED" in file.read_bytes()]
         self.assertEqual({file.stat().st_mode & 0o777 for file in holders}, {0o600})
 
     def test_a_crash_of_an_agent_or_a_shim_leaves_no_core_and_no_memory_in_the_log(self):

@@ -68,14 +68,16 @@ class Balancer(EntryTest):
         checked = run(HAPROXY, "-c", "-f", file, check=False)
         self.assertEqual((checked.returncode, checked.stderr), (0, ""))
         self.cluster.spawn("haproxy.log", HAPROXY, "-db", "-f", file)
-        wait_for("HAProxy to find the routers", lambda: set(self.servers()) == {r["node"] for r in self.status()["routers"]})
+        wait_for("HAProxy to find the routers",
+                 lambda: set(self.servers()) == {r["node"] for r in self.status()["routers"]})
 
     def servers(self):
         """The servers that HAProxy takes for ready, with the number of their requests."""
         with socket.socket(socket.AF_UNIX) as stats, contextlib.suppress(FileNotFoundError, ConnectionRefusedError):
             stats.connect(str(self.directory / "stats"))
             stats.sendall(b"show stat -1 4 -1\n")
-            return {row["svname"]: int(row["stot"]) for row in csv.DictReader(stats.makefile()) if row["status"] == "UP"}
+            return {row["svname"]: int(row["stot"]) for row in csv.DictReader(stats.makefile())
+                    if row["status"] == "UP"}
         return {}
 
     def test_streams_go_on_while_all_agents_restart(self):
@@ -141,10 +143,12 @@ class Change(ClusterTest):
     def check(self, *python):
         engine, router = "http://127.0.0.1:8000", BALANCER
         self.cluster.environment["GLM_REHEARSAL_TOKEN_SECONDS"] = "0.05"
-        self.cluster.spawn("engine.log", PROGRAM, "rehearsal-engine", "python3", "-m", "sglang.launch_server", "--model-path", "/model",
+        self.cluster.spawn("engine.log", PROGRAM, "rehearsal-engine", "python3", "-m", "sglang.launch_server",
+                           "--model-path", "/model",
                            "--served-model-name", "glm-5", "--host", "127.0.0.1", "--port", "8000")
         wait_for("the engine", lambda: ask(f"{engine}/health")[0] == 200)
-        process = self.cluster.spawn("router.log", *python, "-m", "sglang_router.launch_router", "--worker-urls", engine, "--host", "127.0.0.1",
+        process = self.cluster.spawn("router.log", *python, "-m", "sglang_router.launch_router", "--worker-urls",
+                                     engine, "--host", "127.0.0.1",
                                      "--port", "8080", "--retry-max-retries", "6", "--retry-initial-backoff-ms", "200",
                                      "--shutdown-grace-period-secs", "6", "--log-level", "error")
         wait_for("the router", lambda: ask(f"{router}/readiness")[0] == 200)
@@ -182,7 +186,8 @@ class Key(EntryTest):
 
     def answers(self, router):
         """The requests that need the key, and those that need none."""
-        paths = ["GET /health", "GET /liveness", "GET /readiness", "GET /v1/models", "GET /get_model_info", "GET /get_server_info",
+        paths = ["GET /health", "GET /liveness", "GET /readiness", "GET /v1/models", "GET /get_model_info",
+                 "GET /get_server_info",
                  "GET /workers", "POST /workers", "DELETE /workers/x", "POST /generate", "POST /v1/completions",
                  "POST /v1/chat/completions"]
         return {(path, key): is_refused(router, path, key) for path in paths for key in (None, "wrong", KEY)}
@@ -215,19 +220,23 @@ class Key(EntryTest):
         self.assert_hidden()
 
     def assert_hidden(self):
-        texts = {line: self.glm(*line.split()).stdout for line in ["status --json", "deployment --with-secrets", "events", "logs router"]}
+        texts = {line: self.glm(*line.split()).stdout
+                 for line in ["status --json", "deployment --with-secrets", "events", "logs router"]}
         for file in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
             with contextlib.suppress(OSError):
                 texts[file] = file.read_text()
         self.assertEqual([place for place, text in texts.items() if "PLANTED" in text], [])
-        holders = {file.name for file in self.directory.rglob("*") if file.is_file() and b"PLANTED" in file.read_bytes()}
+        holders = {file.name for file in self.directory.rglob("*")
+                   if file.is_file() and b"PLANTED" in file.read_bytes()}
         self.assertEqual(holders, {"api-key", "launch.json"})
 
     def test_the_real_router_gets_the_key_and_demands_it_like_the_rehearsal_router(self):
         write(self.directory / "python/sglang/launch_server.py",
-              f"import os, sys\nos.execv('{PROGRAM}', ['{PROGRAM}', 'rehearsal-engine', 'python3', '-m', __spec__.name, *sys.argv[1:]])\n")
+              f"import os, sys\nos.execv('{PROGRAM}', ['{PROGRAM}', 'rehearsal-engine', 'python3', '-m', "
+              "__spec__.name, *sys.argv[1:]])\n")
         write(self.directory / "python/sglang-0.5.12.dist-info/METADATA", "Name: sglang\nVersion: 0.5.12\n")
-        self.cluster.environment |= {"PYTHONPATH": str(self.directory / "python"), "PATH": f"{ROOT}/.build/venv/bin:{os.environ['PATH']}"}
+        self.cluster.environment |= {"PYTHONPATH": str(self.directory / "python"),
+                                     "PATH": f"{ROOT}/.build/venv/bin:{os.environ['PATH']}"}
         self.form(api_key_file=self.write_key(KEY), engine="sglang", ascend_environment="inherit", launch_gate="off",
                   model_path=str(self.directory), overrides={"source": []})
         (router,) = self.routers()
@@ -239,12 +248,14 @@ class Key(EntryTest):
         self.assertEqual(self.answers(BALANCER), self.answers(router))
 
     def test_a_rehearsal_uses_the_key(self):
-        report = json.loads(run(PROGRAM, "rehearse", MIXED, "--once", "--json", "--api-key-file", self.write_key(KEY)).stdout)
+        report = json.loads(
+            run(PROGRAM, "rehearse", MIXED, "--once", "--json", "--api-key-file", self.write_key(KEY)).stdout)
         self.assertEqual((report["ok"], len(report["status"]["routers"])), (True, 1))
 
     def test_check_refuses_a_key_that_the_engines_cannot_take(self):
         for workers, code in (1, 0), (4, 2):
-            file = self.cluster[1].configure(overrides={"arguments": {"--api-key": KEY, "--tokenizer-worker-num": workers}})
+            file = self.cluster[1].configure(
+                overrides={"arguments": {"--api-key": KEY, "--tokenizer-worker-num": workers}})
             said = run(PROGRAM, "check", "--config", file, check=False)
             self.assertEqual((said.returncode, "set api_key_file" in said.stderr), (code, bool(code)), said.stderr)
 

@@ -83,7 +83,8 @@ def flood(target, first, later, results):
     """Runs in a process of its own. The socket is attacked by another user, if this test may become one."""
     async def run():
         counts = collections.Counter()
-        await asyncio.wait([asyncio.create_task(attack(target, first, later, counts)) for _ in range(CLIENTS)], timeout=SECONDS)
+        await asyncio.wait([asyncio.create_task(attack(target, first, later, counts)) for _ in range(CLIENTS)],
+                           timeout=SECONDS)
         results.put(counts["connections"])
     with contextlib.suppress(OSError):
         os.setuid(OTHER_USER)

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """advice.py [LOAD...] runs the command that `why --slow` advises, and compares the gain with the expected one.
 
-The engines are the same in each case. The requests and the first layout differ. The clients measure the gain, not the agents.
+The engines are the same in each case. The requests and the first layout differ. The clients measure the gain, not the
+agents.
 """
 
 import json

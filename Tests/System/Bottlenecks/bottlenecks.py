@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Produces each answer of `why --slow` with real agents and rehearsal engines.
 
-Each case changes the model of load (Tests/Support/rehearsal.md) and sends the same requests. The logs remain after a failure.
+Each case changes the model of load (Tests/Support/rehearsal.md) and sends the same requests. The logs remain after a
+failure.
 """
 
 import contextlib
@@ -26,7 +27,8 @@ def pair_with(argument):
 # The name, the variables of the model, the profile, and the expected kind and stage.
 CASES = [
     ("slow prefill", {"PREFILL_SECONDS": 0.03}, PAIR, "prefill", "prefill_queue"),
-    ("slow prefill that fills decode", {"PREFILL_SECONDS": 0.05, "MEMORY_TOKENS": 150}, PAIR, "prefill", "prefill_queue"),
+    ("slow prefill that fills decode", {"PREFILL_SECONDS": 0.05, "MEMORY_TOKENS": 150}, PAIR, "prefill",
+     "prefill_queue"),
     ("slow network", {"TRANSFER_SECONDS": 0.03}, PAIR, "network", "transfer"),
     ("large batches", {"BATCH_SECONDS": 0.05}, PAIR, "decode", "decode"),
     ("full batches", {"BATCH_SECONDS": 0.05}, pair_with("--max-running-requests: 4"), "decode", "decode_queue"),

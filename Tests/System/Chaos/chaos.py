@@ -7,9 +7,9 @@ One fault after the other, or two at once on different nodes, is drawn from the 
 shims and engines are killed and frozen, nodes lose power, links go down, lose packets or are parted, disks
 fill up, clocks jump; and operators upgrade agents, drain, demote, restart and drill meanwhile.
 After each the cluster must become steady again by itself. At the end the record is held against the
-invariants of `history.py` and `restart_history.py`. Needs root and iproute2; runs in mount and process namespaces of its
-own, so nothing is left however it ends. With `faketime` installed, the nodes' clocks differ by up to five
-minutes, and jump; without it the run says what it left out.
+invariants of `history.py` and `restart_history.py`. Needs root and iproute2; runs in mount and process namespaces of
+its own, so nothing is left however it ends. With `faketime` installed, the nodes' clocks differ by up to five minutes,
+and jump; without it the run says what it left out.
 
 Exit code 1 where an invariant does not hold or the cluster did not recover; the directory named then has
 every log. A seed draws the same faults again, not the same timing.

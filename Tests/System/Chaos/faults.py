@@ -61,8 +61,8 @@ class Fault:
         # The causes that the restart history may record for the restarts, and whether an operator asked for them.
         self.causes = causes if disturbs != "nothing" else frozenset()
         self.ordered = ordered
-        # Whether the group of the affected shard must restart, and whether the restart history must name its rank as the
-        # first failure. If a shard hangs, rank 0 may be found silent before the hanging process is detected,
+        # Whether the group of the affected shard must restart, and whether the restart history must name its rank as
+        # the first failure. If a shard hangs, rank 0 may be found silent before the hanging process is detected,
         # because the timeouts are short here but the poll interval is not.
         self.strikes = strikes or names
         self.names = names
@@ -365,7 +365,8 @@ FAULTS = [
           on_nodes("lose", 0)),
     Fault("two nodes are parted from the rest", (5, 25), on_pair("part"), on_pair("part", "bridge"), target="two"),
     Fault("a pair of nodes is cut", (5, 25), on_pair("cut"), on_pair("cut", False), target="two"),
-    Fault("the leader and another are cut", (5, 25), on_pair("cut"), on_pair("cut", False), target="leader and another"),
+    Fault("the leader and another are cut", (5, 25), on_pair("cut"), on_pair("cut", False),
+          target="leader and another"),
     # What operators do
     Fault("all agents are upgraded", (0, 0), upgrade_agents, target="all", **CONTROL),
     Fault("a node is cordoned", (0, 5), on_members("cordon", shows=is_cordoned), uncordon, **CONTROL),

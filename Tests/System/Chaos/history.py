@@ -35,8 +35,8 @@ class Round(NamedTuple):
     # The causes that the restart history may record for them, and whether an operator asked for them.
     causes: frozenset = frozenset()
     ordered: bool = False
-    # If only one shard was affected and its group must restart: (group, node, rank). Also, whether the restart history must
-    # name this rank as the first failure.
+    # If only one shard was affected and its group must restart: (group, node, rank). Also, whether the restart history
+    # must name this rank as the first failure.
     struck: tuple = None
     names: bool = False
     # Whether all times in the restart history come from the same clock, and no fault set this clock.

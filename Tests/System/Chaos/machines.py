@@ -19,8 +19,8 @@ FAKETIME = next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), 
 # Times are short because nothing real is loaded. Everything else is as in production.
 SETTINGS = {
     "http_listen": "off", "interface": "eth0",
-    "timing": {"load_stall": "20s", "stop_grace": "3s", "stable_view": "3s", "backoff_initial": "300ms", "backoff_limit": "2s",
-               "plan_grace": "10s", "unresponsive_after": "5s", "restart_budget": 1000},
+    "timing": {"load_stall": "20s", "stop_grace": "3s", "stable_view": "3s", "backoff_initial": "300ms",
+               "backoff_limit": "2s", "plan_grace": "10s", "unresponsive_after": "5s", "restart_budget": 1000},
     "overrides": {"router": {"host": "{address}"}, "environment": {
         "GLM_REHEARSAL_LOAD_SECONDS": 0.5, "GLM_REHEARSAL_WARMUP_SECONDS": 0.1, "SGLANG_HEALTH_CHECK_TIMEOUT": 2}}}
 

@@ -33,8 +33,8 @@ def install():
     if not (PROGRAMS / "kubelet").exists():
         if not shutil.which("micromamba"):
             return False
-        run("micromamba", "create", "--yes", "--prefix", PROGRAMS.parent, "--override-channels", "--channel", "conda-forge",
-            "kubernetes=1.34", "etcd")
+        run("micromamba", "create", "--yes", "--prefix", PROGRAMS.parent, "--override-channels", "--channel",
+            "conda-forge", "kubernetes=1.34", "etcd")
     os.environ["PATH"] = f"{PROGRAMS}:{os.environ['PATH']}"
     return True
 
@@ -65,8 +65,10 @@ class Kubernetes(Cluster):
         self.start_control_plane()
         for node in self.nodes:
             self.start_node(node)
-        wait_for("ready nodes", lambda: self("get", "nodes").count(" Ready ") == len(self.nodes), pause=0.5, details=self.logs)
-        wait_for("the account of the pods", lambda: "default" in self("get", "serviceaccounts"), pause=0.5, details=self.logs)
+        wait_for("ready nodes", lambda: self("get", "nodes").count(" Ready ") == len(self.nodes), pause=0.5,
+                 details=self.logs)
+        wait_for("the account of the pods", lambda: "default" in self("get", "serviceaccounts"), pause=0.5,
+                 details=self.logs)
 
     def __call__(self, *words, check=True, **options):
         command = ["kubectl", "--kubeconfig", HOME / "kubeconfig", *words]
@@ -88,11 +90,13 @@ class Kubernetes(Cluster):
             self.spawn(f"{name}.log", name, *options, cwd=HOME)
 
         start("etcd")
-        start("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", f"--advertise-address={address}", "--cert-dir=.",
+        start("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", f"--advertise-address={address}",
+              "--cert-dir=.",
               "--token-auth-file=tokens", "--allow-privileged", "--kubelet-preferred-address-types=InternalIP",
               "--service-account-issuer=test", "--service-account-key-file=accounts.key",
               "--service-account-signing-key-file=accounts.key", "--service-cluster-ip-range=198.19.0.0/24")
-        wait_for("the API server", lambda: self("get", "--raw=/readyz", check=False) == "ok", pause=0.5, details=self.logs)
+        wait_for("the API server", lambda: self("get", "--raw=/readyz", check=False) == "ok", pause=0.5,
+                 details=self.logs)
         client = ["--kubeconfig=kubeconfig", "--leader-elect=false", "--secure-port=0"]
         start("kube-controller-manager", *client, f"--flex-volume-plugin-dir={HOME}/plugins")
         start("kube-scheduler", *client)
@@ -102,7 +106,8 @@ class Kubernetes(Cluster):
         make_node(node.home / "pretend", f"server={node.number}")
         for directory in ("usr/local/bin", "usr/local/sbin"):
             (files / directory).mkdir(parents=True)
-        run("cp", "-a", "--parents", "data", "usr/local/Ascend", "etc/ascend_install.info", files, cwd=node.home / "pretend")
+        run("cp", "-a", "--parents", "data", "usr/local/Ascend", "etc/ascend_install.info", files,
+            cwd=node.home / "pretend")
         shutil.copy(PROGRAM, files / "usr/local/bin/glm-agent")
         write(files / "etc/machine-id", os.urandom(16).hex())
         write(files / "etc/cni/net.d/unused.conflist", json.dumps(POD_NETWORK))

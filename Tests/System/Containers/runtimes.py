@@ -35,7 +35,8 @@ open(sys.argv[sys.argv.index("--output-file") + 1], "w").write(json.dumps(result
 
 
 def ready_group(text, after):
-    """The first group in the output of `status --json`, if the cluster is ready and the group has a later generation."""
+    """The first group in the output of `status --json`, if the cluster is ready and the group has a later
+    generation."""
     status = json.JSONDecoder().raw_decode(text)[0] if text.startswith("{") else {}
     return status.get("ready") and status["groups"][0]["generation"] > after and status["groups"][0]
 
@@ -72,7 +73,8 @@ def make_image_files(home):
     packages = root / standard[1:]
     shutil.copytree(node / "opt/python", packages, dirs_exist_ok=True)
     modules = {"sglang/launch_server": ENGINE, "sglang/srt/server_args": PARSER, "sglang/bench_serving": BENCHMARK,
-               "sglang/benchmark/serving": BENCHMARK, "sglang_router/__init__": "", "sglang_router/launch_router": ENGINE}
+               "sglang/benchmark/serving": BENCHMARK, "sglang_router/__init__": "",
+               "sglang_router/launch_router": ENGINE}
     for name, text in modules.items():
         write(packages / f"{name}.py", text)
     run("tar", "-C", root, "-cf", home / "image.tar", ".")
@@ -185,7 +187,8 @@ class PretendNode(Node):
 
     def expect(self, text, *command):
         """Waits until a command prints the text. Returns the output."""
-        return wait_for(text, lambda: text in (said := self(*command)) and said, pause=0.5, details=lambda: self(*command))
+        return wait_for(text, lambda: text in (said := self(*command)) and said, pause=0.5,
+                        details=lambda: self(*command))
 
 
 class PretendCluster(Cluster):
@@ -194,9 +197,11 @@ class PretendCluster(Cluster):
     def __init__(self, runtime, count, **settings):
         self.runtime = runtime
         super().__init__(Loopback(count), **{
-            "http_listen": "off", "host_tuning": None, "model_path": "/data/glm-5.1", "engine": {"image": IMAGE}, "preflight": "off",
+            "http_listen": "off", "host_tuning": None, "model_path": "/data/glm-5.1", "engine": {"image": IMAGE},
+            "preflight": "off",
             "overrides": {"environment": {"GLM_REHEARSAL_LOAD_SECONDS": 0.25, "GLM_REHEARSAL_PEER_LOSS": "hang"}},
-            "timing": {"backoff_initial": "1s", "backoff_limit": "1s", "restart_budget": 50, "stop_grace": "5s"}} | settings)
+            "timing": {"backoff_initial": "1s", "backoff_limit": "1s", "restart_budget": 50, "stop_grace": "5s"}}
+                         | settings)
         # This runs after the end of the agents, which would start new containers.
         self.callback(self.remove_containers)
 

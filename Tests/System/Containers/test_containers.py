@@ -42,7 +42,8 @@ class EveryRuntime:
         return node, node.ready()
 
     def expect_containers(self, count):
-        wait_for(f"{count} containers", lambda: len(self.runtime.containers()) == count, pause=0.5, details=self.runtime.containers)
+        wait_for(f"{count} containers", lambda: len(self.runtime.containers()) == count, pause=0.5,
+                 details=self.runtime.containers)
 
     def stop(self):
         self.cluster[1]("stop", "--yes")
@@ -130,7 +131,8 @@ class Docker(EveryRuntime, unittest.TestCase):
     def test_an_image_with_only_sgl_router_gets_that_router(self):
         patch = ("import shutil, sglang_router; shutil.rmtree(sglang_router.__path__[0]); "
                  "shutil.copy('/stand-in/sgl-router', '/usr/bin')")
-        self.runtime.derive("localhost/sgl-router:1", patch, f"--volume={ROOT}/Tests/Support/StandInRouter:/stand-in:ro")
+        self.runtime.derive("localhost/sgl-router:1", patch,
+                            f"--volume={ROOT}/Tests/Support/StandInRouter:/stand-in:ro")
         node, _ = self.serve(ROUTED | {"engine": {"image": "localhost/sgl-router:1"}})
         self.expect_containers(5)
         self.assertIsNone(chat("http://127.0.0.1:6688").error)

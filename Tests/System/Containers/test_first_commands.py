@@ -109,7 +109,8 @@ class OlderImage(WithImage):
     def test_the_three_commands_give_a_service_with_a_key(self):
         self.load_image()
         init, apply = self.install_wheel()
-        self.assertIn("the image absent is not available", self.shell(init.replace(IMAGE, "absent") + " --output other"))
+        self.assertIn("the image absent is not available",
+                      self.shell(init.replace(IMAGE, "absent") + " --output other"))
         said = self.shell(init)
         for text in "GLM-5.1, W4A8", "SGLang: 0.5.23", "router: sglang_router":
             self.assertIn(text, said)

@@ -25,7 +25,8 @@ PAGE = (ROOT / "Deploy/Guide/containers.md").read_text()
 
 def host_settings():
     """What a kubelet or an agent would change."""
-    return run("sysctl", "--all", "--pattern", r"^vm\.(overcommit|panic|swappiness)|^kernel\.(panic|keys|numa_balancing)").stdout
+    return run("sysctl", "--all", "--pattern",
+               r"^vm\.(overcommit|panic|swappiness)|^kernel\.(panic|keys|numa_balancing)").stdout
 
 
 class Manifest(unittest.TestCase):
@@ -63,7 +64,8 @@ class Manifest(unittest.TestCase):
 
     def pods(self, field):
         """A field of each pod, in the order of the nodes."""
-        return self.kubectl("get", "pods", "--sort-by=.spec.nodeName", f"--output=jsonpath={{.items[*].{field}}}").split()
+        return self.kubectl("get", "pods", "--sort-by=.spec.nodeName",
+                            f"--output=jsonpath={{.items[*].{field}}}").split()
 
     def inside(self, *command):
         return self.kubectl("exec", "daemonset/glm-agent", "--", *command, check=False)
@@ -134,12 +136,13 @@ class Manifest(unittest.TestCase):
 
     def test_a_changed_secret_reaches_the_pods_and_apply_rolls_it_out(self):
         self.configure(load_seconds=0.375)
-        secret = self.kubectl("create", "secret", "generic", "glm-agent", "--from-file=agent.yaml", "--from-file=secret",
-                              "--dry-run=client", "--output=json", cwd=OPERATOR)
+        secret = self.kubectl("create", "secret", "generic", "glm-agent", "--from-file=agent.yaml",
+                              "--from-file=secret", "--dry-run=client", "--output=json", cwd=OPERATOR)
         write(OPERATOR / "secret.json", secret)
         self.kubectl("replace", "--filename", OPERATOR / "secret.json")
         file = "/etc/glm-agent/agent.yaml"
-        wait_for("the new file", lambda: all("0.375" in Path(f"/proc/{self.agent(n)}/root{file}").read_text() for n in (1, 2)))
+        wait_for("the new file", lambda: all("0.375" in Path(f"/proc/{self.agent(n)}/root{file}").read_text()
+                                             for n in (1, 2)))
         self.expect_no_restart()
         self.assertIn("every group runs the wanted deployment", self.inside("glm-agent", "apply", file, "--yes"))
         self.serving(after=self.group["generation"])
@@ -158,7 +161,8 @@ class Manifest(unittest.TestCase):
         filler.write_bytes(bytes(30 << 20))
         self.addCleanup(filler.unlink)
         decision = wait_for("the decision of the kubelet", lambda: re.search(
-            "unable to evict any pods|pod is evicted", (self.kubectl.directory / "node-2.log").read_text()), pause=0.5, details=self.details)
+            "unable to evict any pods|pod is evicted", (self.kubectl.directory / "node-2.log").read_text()), pause=0.5,
+                            details=self.details)
         self.assertEqual(decision[0], "unable to evict any pods")
         self.expect_no_restart()
 

@@ -10,7 +10,8 @@ from runtimes import IMAGE, LIMITS, PODMAN_LIMITS, make_image_files, make_node
 DOCKER = """[Service]
 Type=notify
 Delegate=yes
-ExecStart=dockerd --bridge=none --iptables=false --ip-forward=false --ip-masq=false --exec-opt native.cgroupdriver=cgroupfs
+ExecStart=dockerd --bridge=none --iptables=false --ip-forward=false --ip-masq=false \
+--exec-opt native.cgroupdriver=cgroupfs
 """
 PODMAN = PODMAN_LIMITS + "[engine]\ncgroup_manager = 'cgroupfs'\nevents_logger = 'none'\nruntime = 'runc'\n"
 PATH = "export PATH=/usr/local/bin:/usr/bin:/usr/sbin HOME=/root; "
@@ -30,7 +31,8 @@ class UnderSystemd(NodesTest):
             # The root directory of a node is an overlay, on which a runtime cannot store images.
             node.sh("""mkdir -p /usr/local/bin; mount --make-rshared /
                 for store in /var/lib/{docker,containers}; do mkdir -p $store; mount -t tmpfs tmpfs $store; done""")
-            for program in ["runc", *["docker", "dockerd", "containerd", "containerd-shim-runc-v2"] * (runtime == "docker")]:
+            for program in [
+                    "runc", *["docker", "dockerd", "containerd", "containerd-shim-runc-v2"] * (runtime == "docker")]:
                 shutil.copy(shutil.which(program), node.path("/usr/local/bin"))
         write(self.nodes[0].path("/etc/systemd/system/docker.service"), DOCKER)
         write(self.nodes[1].path("/etc/containers/containers.conf"), PODMAN)
@@ -49,8 +51,8 @@ class UnderSystemd(NodesTest):
         docker, podman = self.nodes
         devices = [f"davinci{n}" for n in range(16)] + ["davinci_manager", "hisi_hdc"]
         options = ["--ipc=host", "--volume=/data/root/usr/local/Ascend/driver:/usr/local/Ascend/driver"]
-        # The agent passes --ulimit=core=0. With any --ulimit, Podman ignores the limits of containers.conf, and asks for
-        # more than a machine without CAP_SYS_RESOURCE gives.
+        # The agent passes --ulimit=core=0. With any --ulimit, Podman ignores the limits of containers.conf, and asks
+        # for more than a machine without CAP_SYS_RESOURCE gives.
         options += [f"--ulimit={limit}" for limit in LIMITS]
         settings = {
             "cluster": "test", "secret_file": "secret", "host_root": "/data/root", "model_path": "/data/glm-5.1",

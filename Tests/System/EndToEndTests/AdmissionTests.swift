@@ -5,14 +5,11 @@ import Testing
 
 extension EndToEnd {
     @Suite struct AdmissionTests {
-        @Test func `an agent with another secret cannot join, and the other nodes keep serving`()
-            throws
-        {
+        @Test func `an agent with another secret cannot join, and the other nodes keep serving`() throws {
             var settings = ClusterSettings()
             settings.spares = 1
             let start = { (cluster: TestCluster) in
-                try cluster.setSecret(
-                    of: cluster.nodes[4], to: "a secret that no other node of the cluster has")
+                try cluster.setSecret(of: cluster.nodes[4], to: "a secret that no other node of the cluster has")
                 try cluster.startAll()
             }
             try TestCluster.run(settings, prepare: start) { cluster in

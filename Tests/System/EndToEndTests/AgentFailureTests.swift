@@ -8,9 +8,7 @@ import Testing
 
 extension EndToEnd {
     @Suite struct AgentFailureTests {
-        @Test func `if the leader's agent is killed, another node leads and no shard restarts`()
-            throws
-        {
+        @Test func `if the leader's agent is killed, another node leads and no shard restarts`() throws {
             try TestCluster.run { cluster in
                 let before = try cluster.waitUntilReady()
                 let known = try KnownAnswers(cluster, on: cluster.nodes[0])
@@ -22,8 +20,7 @@ extension EndToEnd {
                 }
                 #expect(next.term > before.term)
                 #expect(next.hasQuorum)
-                // Longer than the stable view time, after which the leader would declare the node
-                // lost.
+                // Longer than the stable view time, after which the leader would declare the node lost.
                 try cluster.checkAnswers(before, known, for: .seconds(4))
                 let calm = try cluster.status(witness)
                 expectSameGenerations(calm, before)
@@ -38,17 +35,14 @@ extension EndToEnd {
         }
 
         @Test
-        func `an agent that is stopped leaves its shards running, and the next agent adopts them`()
-            throws
-        {
+        func `an agent that is stopped leaves its shards running, and the next agent adopts them`() throws {
             try TestCluster.run { cluster in
                 let before = try cluster.waitUntilReady()
                 let node = cluster.nodes[2]
                 try cluster.end(node, signal: SIGTERM)
                 #expect(!Files.exists(node.socket))
                 try cluster.wait(for: "the goodbye") { $0.members[node.name] == "left" }
-                // This agent supervises decode's rank 0. Without it the leader itself must probe
-                // the engine.
+                // This agent supervises decode's rank 0. Without it the leader itself must probe the engine.
                 let known = try KnownAnswers(cluster, on: cluster.nodes[0])
                 try cluster.checkAnswers(before, known, for: .seconds(5))
                 try expectAlive(before, cluster)
@@ -76,9 +70,7 @@ extension EndToEnd {
             }
         }
 
-        @Test func `all agents report the same status, and an agent without a quorum says so`()
-            throws
-        {
+        @Test func `all agents report the same status, and an agent without a quorum says so`() throws {
             try TestCluster.run { cluster in
                 let before = try cluster.waitUntilReady()
                 try cluster.wait(for: "one story from all") {
@@ -89,8 +81,7 @@ extension EndToEnd {
                 for node in cluster.nodes.dropLast() { try cluster.end(node, signal: SIGKILL) }
                 let isolated = try cluster.wait(for: "no quorum", on: last) { !$0.hasQuorum }
                 #expect(try cluster.ask(last, ["status"]).code == 3)
-                #expect(
-                    isolated.reasons.first?.contains("no quorum") == true, "\(isolated.reasons)")
+                #expect(isolated.reasons.first?.contains("no quorum") == true, "\(isolated.reasons)")
                 try cluster.wait(for: "age", on: last) { ($0.ageSeconds ?? 0) > 3 }
                 expectSameGenerations(isolated, before)
                 try expectAlive(before, cluster)
@@ -104,8 +95,7 @@ extension EndToEnd {
             }
         }
 
-        /// The status without the parts that each node observes itself, and without the age of its
-        /// data.
+        /// The status without the parts that each node observes itself, and without the age of its data.
         private func story(_ status: Status) -> [JSONValue?] {
             [
                 "cluster", "term", "leader", "epoch", "profile", "wanted", "groups", "router",

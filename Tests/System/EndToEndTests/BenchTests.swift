@@ -6,8 +6,7 @@ import Testing
 
 extension EndToEnd {
     @Suite struct BenchTests {
-        @Test func `nothing is measured without SGLang, or if the deployment is not ready`() throws
-        {
+        @Test func `nothing is measured without SGLang, or if the deployment is not ready`() throws {
             try TestCluster.run { cluster in
                 try cluster.waitUntilReady()
                 let without = try cluster.ask(cluster.nodes[0], ["bench"])
@@ -21,9 +20,7 @@ extension EndToEnd {
         }
 
         @Test
-        func `the published benchmark runs with corrected arguments and is judged by its target`()
-            throws
-        {
+        func `the published benchmark runs with corrected arguments and is judged by its target`() throws {
             let directory = try TestCluster.makeDirectory()
             defer { try? Files.removeTree(directory) }
             let python = try StandInPython(in: "\(directory)/python")

@@ -1,4 +1,5 @@
-// Engines that pass their health checks and answer no request. The leader's test requests tell a hung engine from a busy one.
+// Engines that pass their health checks and answer no request. The leader's test requests tell a hung engine from a
+// busy one.
 
 import Base
 import HTTP
@@ -15,8 +16,7 @@ extension EndToEnd {
         }
 
         @discardableResult
-        private func post(_ path: String, _ body: JSONValue, to group: String, _ status: Status)
-            throws -> HTTPResponse
+        private func post(_ path: String, _ body: JSONValue, to group: String, _ status: Status) throws -> HTTPResponse
         {
             let url = try #require(status.group(group)).url + path
             let response = try HTTPClient.sendAndWait(.json(.post, url, body))
@@ -47,9 +47,7 @@ extension EndToEnd {
             ("prefill-0", "hang-requests", "never reach a scheduler"),
             ("decode-0", "nonsense", "wrong text"),
         ])
-        func `only the faulty side of a pair restarts`(
-            group: String, fault: String, evidence: String
-        ) throws {
+        func `only the faulty side of a pair restarts`(group: String, fault: String, evidence: String) throws {
             try TestCluster.run(settings(.onePrefill)) {
                 try expectRestart(of: group, after: fault, saying: evidence, $0)
             }

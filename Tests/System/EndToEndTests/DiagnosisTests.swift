@@ -8,9 +8,7 @@ import Testing
 extension EndToEnd {
     @Suite struct DiagnosisTests {
         @Test
-        func `the why command names the rank that failed first, its die, log line and remedy`()
-            throws
-        {
+        func `the why command names the rank that failed first, its die, log line and remedy`() throws {
             var settings = ClusterSettings()
             settings.topology = .mixed
             settings.environment["HF_TOKEN"] = "not-for-others"
@@ -33,17 +31,14 @@ extension EndToEnd {
                 #expect(others.first?.number("rank") == 0)
                 #expect(others.first?.text("role") == "consequence", "\(answer.compact)")
                 try checkPeople(group.name, cluster, after)
-                #expect(
-                    try cluster.ask(cluster.nodes[0], ["restart", group.name, "--yes"]).code == 0)
+                #expect(try cluster.ask(cluster.nodes[0], ["restart", group.name, "--yes"]).code == 0)
                 let later = try cluster.ask(cluster.nodes[0], ["why", group.name]).output
                 #expect(!later.contains("Generation 1 ended"), "an old failure is shown: \(later)")
             }
         }
 
         /// The answer on which all nodes agree. A finding in a log may arrive after the next launch.
-        private func why(_ group: String, of cluster: TestCluster, kind: String? = nil) throws
-            -> JSONValue
-        {
+        private func why(_ group: String, of cluster: TestCluster, kind: String? = nil) throws -> JSONValue {
             var answers: [JSONValue] = []
             try cluster.wait(for: "all nodes to name the failure \(kind ?? "none")") {
                 answers = try cluster.nodes.map { node in
@@ -58,8 +53,8 @@ extension EndToEnd {
             return answers[0]
         }
 
-        /// This engine exits at once in its first generation, as HCCL does when a rank does not
-        /// join. Only CANN's own log names the missing rank.
+        /// This engine exits at once in its first generation, as HCCL does when a rank does not join. Only CANN's own
+        /// log names the missing rank.
         @Test func `a rank that CANN's own log blames is named with its node and die`() throws {
             let directory = try TestCluster.makeDirectory()
             defer { try? Files.removeTree(directory) }
@@ -106,20 +101,16 @@ extension EndToEnd {
             }
         }
 
-        private func checkPeople(
-            _ group: String, _ cluster: TestCluster, _ status: Status
-        ) throws {
+        private func checkPeople(_ group: String, _ cluster: TestCluster, _ status: Status) throws {
             let node = cluster.nodes[0]
-            let short = try cluster.ask(node, ["why", group]).output
-                .split(separator: "\n\n")[0]
+            let short = try cluster.ask(node, ["why", group]).output.split(separator: "\n\n")[0]
             for part in ["while it served", "(npu-memory)", "\nSeen: ", "\nAt: "] {
                 #expect(short.contains(part), "\(short)")
             }
             let path = "\(cluster.directory)/bundle"
             #expect(try cluster.ask(node, ["why", group, "--bundle", "--output", path]).code == 0)
             let bundle = String(decoding: try Files.read(path), as: UTF8.self)
-            #expect(
-                bundle.contains("Traceback") && bundle.contains("HF_TOKEN: <secret>"), "\(bundle)")
+            #expect(bundle.contains("Traceback") && bundle.contains("HF_TOKEN: <secret>"), "\(bundle)")
             #expect(!cluster.nodes.contains { bundle.contains($0.address) }, "\(bundle)")
             let why = try cluster.ask(node, ["why", group, "-v"]).output
             for part in [
@@ -137,9 +128,7 @@ extension EndToEnd {
             #expect(try cluster.ask(node, ["why", "nothing"]).code == 2)
         }
 
-        @Test func `a rank that HCCL blames is named, together with the rank that reported it`()
-            throws
-        {
+        @Test func `a rank that HCCL blames is named, together with the rank that reported it`() throws {
             var settings = ClusterSettings()
             settings.topology = .mixed
             try TestCluster.run(settings) { cluster in

@@ -9,21 +9,14 @@ import Testing
 
 extension EndToEnd {
     @Suite struct DoctorTests {
-        /// The fault of each node, the number of the check that finds it, the affected dies, and
-        /// the expected evidence.
+        /// The fault of each node, the number of the check that finds it, the affected dies, and the expected evidence.
         static let faults: [(state: [String: String], check: Int64, dies: [Int64], says: String)] =
             [
                 (["alarm": "5"], 8, [5], "health is Alarm: 81078603"),
-                (
-                    ["processes": "4711:4:58953:python3"], 1, [4],
-                    "held by process 4711 (python3)"
-                ),
+                (["processes": "4711:4:58953:python3"], 1, [4], "held by process 4711 (python3)"),
                 (["vnic_down": "3"], 5, [3], "virtual NIC is DOWN"),
                 (["cann": "9.0.0"], 7, [], "CANN: 9.0.0, while most have 8.5.1"),
-                (
-                    ["tls_on": "7 8"], 6, [7, 8],
-                    "TLS switch is on, while most dies have it off"
-                ),
+                (["tls_on": "7 8"], 6, [7, 8], "TLS switch is on, while most dies have it off"),
             ]
 
         private func pretendNodes() throws -> [PretendNode] {
@@ -55,8 +48,7 @@ extension EndToEnd {
                                 && finding["remedy"]?.stringValue?.isEmpty == false
                         }, "\(fault): \(found)")
                 }
-                // All agents answer and reach each other. The ports in use belong to the running
-                // shards.
+                // All agents answer and reach each other. The ports in use belong to the running shards.
                 for check in [0, 3, 4] {
                     let state = document["checks"]?[check]?["state"]?.stringValue
                     #expect(state == "ok", "check \(check): \(findings)")
@@ -67,9 +59,7 @@ extension EndToEnd {
             #expect(hosts.flatMap(\.violations).isEmpty)
         }
 
-        @Test func `no command reports a problem while our engines hold the dies of untuned hosts`()
-            throws
-        {
+        @Test func `no command reports a problem while our engines hold the dies of untuned hosts`() throws {
             let hosts = try (1...4).map {
                 try PretendNode(["server": "\($0)", "hostname": "a3-\($0)", "swappiness": "60"])
             }
@@ -87,8 +77,7 @@ extension EndToEnd {
                 let (code, document) = try doctorReport(cluster, cluster.nodes[0])
                 #expect(code == 0, "\(document.compact)")
                 #expect(document["checks"]?[1]?["state"] == "ok")
-                #expect(
-                    try cluster.ask(cluster.nodes[0], ["why"]).output == "No problem is known.\n")
+                #expect(try cluster.ask(cluster.nodes[0], ["why"]).output == "No problem is known.\n")
                 let notes = try cluster.status(cluster.nodes[0]).json.elements("notes")
                 #expect(notes.map { $0.text("severity") }.uniqued == ["info"], "\(notes)")
             }
@@ -108,9 +97,7 @@ extension EndToEnd {
             }
         }
 
-        @Test func `the doctor reports a shard without a record, with the command that ends it`()
-            throws
-        {
+        @Test func `the doctor reports a shard without a record, with the command that ends it`() throws {
             try TestCluster.run { cluster in
                 _ = try cluster.waitUntilReady()
                 let node = cluster.nodes[3]
@@ -150,9 +137,7 @@ extension EndToEnd {
         }
 
         @Test
-        func `the doctor reports an error if another process holds a shard's port, and names it`()
-            throws
-        {
+        func `the doctor reports an error if another process holds a shard's port, and names it`() throws {
             var nonMember: StreamListener?
             try TestCluster.run(
                 prepare: { cluster in
@@ -180,8 +165,7 @@ extension EndToEnd {
                 })
         }
 
-        /// A group across both hosts that counts as a real engine, so the launch gate examines the
-        /// hosts.
+        /// A group across both hosts that counts as a real engine, so the launch gate examines the hosts.
         private func gated(_ hosts: [PretendNode]) -> ClusterSettings {
             var settings = ClusterSettings()
             settings.topology = .mixed
@@ -191,9 +175,7 @@ extension EndToEnd {
             return settings
         }
 
-        @Test func `a held die keeps its group from starting even if npu-smi cannot list the dies`()
-            throws
-        {
+        @Test func `a held die keeps its group from starting even if npu-smi cannot list the dies`() throws {
             let hosts = try (1...2).map { try PretendNode(["server": "\($0)"]) }
             try hosts[1].set(["npu_smi": "8005", "processes": "4711:4:58953:python3"])
             let settings = gated(hosts)
@@ -221,9 +203,7 @@ extension EndToEnd {
         }
 
         @Test
-        func `a group waits while CANN differs between its nodes, but not for accepted findings`()
-            throws
-        {
+        func `a group waits while CANN differs between its nodes, but not for accepted findings`() throws {
             let hosts = try [
                 PretendNode(["server": "1", "cann": "8.5.1"]),
                 PretendNode(["server": "2", "cann": "9.0.0", "alarm": "5"]),
@@ -245,8 +225,7 @@ extension EndToEnd {
                         }, "\(blocking)")
                 #expect(
                     gate.contains {
-                        $0.text("effect") == "accepted" && $0.number("check") == 8
-                            && $0["dies"] == [5]
+                        $0.text("effect") == "accepted" && $0.number("check") == 8 && $0["dies"] == [5]
                     }, "\(gate)")
                 #expect(
                     status.notes.contains {

@@ -5,22 +5,17 @@ import Testing
 
 extension EndToEnd {
     @Suite struct DrainTests {
-        @Test func `the rank of a drained node moves to a spare node, and no other group restarts`()
-            throws
-        {
+        @Test func `the rank of a drained node moves to a spare node, and no other group restarts`() throws {
             var settings = ClusterSettings()
             settings.spares = 1
             try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()
                 // The group has two nodes, so one spare is not enough for a successor beside it.
                 let asked = try cluster.ask(cluster.nodes[0], ["drain", "node-4"])
-                #expect(
-                    asked.code == 1 && asked.output.contains("the time of 1 load"),
-                    "\(asked.output)")
+                #expect(asked.code == 1 && asked.output.contains("the time of 1 load"), "\(asked.output)")
                 let drain = try cluster.ask(cluster.nodes[0], ["drain", "node-4", "--yes"])
                 #expect(drain.code == 0, "\(drain.output)")
-                #expect(
-                    drain.output.contains("decode-0 loads on node-3, node-5"), "\(drain.output)")
+                #expect(drain.output.contains("decode-0 loads on node-3, node-5"), "\(drain.output)")
                 #expect(drain.output.contains("done: nothing runs on node-4"))
 
                 let after = try cluster.waitUntilReady()
@@ -50,24 +45,18 @@ extension EndToEnd {
             }
         }
 
-        @Test func `both nodes of a group are drained with one load, and without a question`()
-            throws
-        {
+        @Test func `both nodes of a group are drained with one load, and without a question`() throws {
             var settings = ClusterSettings()
             settings.spares = 2
             settings.environment = visibleLoad
             try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()
-                let dry = try cluster.ask(
-                    cluster.nodes[0], ["drain", "node-3", "node-4", "--dry-run"])
-                #expect(
-                    dry.output.hasPrefix("1. decode-0 loads on node-5, node-6\n"), "\(dry.output)")
+                let dry = try cluster.ask(cluster.nodes[0], ["drain", "node-3", "node-4", "--dry-run"])
+                #expect(dry.output.hasPrefix("1. decode-0 loads on node-5, node-6\n"), "\(dry.output)")
                 #expect(try cluster.status(cluster.nodes[0]).launches == before.launches)
                 let drain = try cluster.ask(cluster.nodes[0], ["drain", "node-3", "node-4"])
                 #expect(drain.code == 0 && drain.output.hasPrefix(dry.output), "\(drain.output)")
-                #expect(
-                    drain.output.contains("generation 1 on node-3, node-4 serves"),
-                    "\(drain.output)")
+                #expect(drain.output.contains("generation 1 on node-3, node-4 serves"), "\(drain.output)")
                 #expect(cluster.nodes[2...3].allSatisfy { cluster.shards(on: $0).isEmpty })
                 #expect(try cluster.waitUntilReady().group("decode-0")?.generation == 2)
                 let log = try cluster.ask(cluster.nodes[0], ["logs", "decode-0.g1.r1"])
@@ -75,23 +64,18 @@ extension EndToEnd {
             }
         }
 
-        @Test func `without a spare node a drain is refused, and --force stops the group instead`()
-            throws
-        {
+        @Test func `without a spare node a drain is refused, and --force stops the group instead`() throws {
             try TestCluster.run { cluster in
                 let before = try cluster.waitUntilReady()
                 let refused = try cluster.ask(cluster.nodes[0], ["drain", "node-4"])
                 #expect(refused.code == 1)
-                #expect(
-                    refused.output.contains("no spare can take decode-0 rank 1 of node-4"),
-                    "\(refused.output)")
+                #expect(refused.output.contains("no spare can take decode-0 rank 1 of node-4"), "\(refused.output)")
                 #expect(refused.output.contains("glm-agent drain node-4 --force"))
                 let unknown = try cluster.ask(cluster.nodes[0], ["drain", "node-44"])
                 #expect(unknown.code == 2 && unknown.output.contains("did you mean \"node-4\"?"))
                 #expect(try cluster.status(cluster.nodes[1]).launches == before.launches)
 
-                let forced = try cluster.ask(
-                    cluster.nodes[1], ["drain", "node-4", "--force", "--yes", "--json"])
+                let forced = try cluster.ask(cluster.nodes[1], ["drain", "node-4", "--force", "--yes", "--json"])
                 #expect(forced.code == 0, "\(forced.output)")
                 let report = try JSONValue(parsing: forced.output)
                 #expect(report["drained"] == true)
@@ -100,8 +84,7 @@ extension EndToEnd {
                 let stopped = try cluster.status(cluster.nodes[2])
                 #expect(stopped.group("prefill-0") == before.group("prefill-0"))
                 #expect(
-                    stopped.reasons.first?.contains("3 are usable; node-4 is cordoned") == true,
-                    "\(stopped.reasons)")
+                    stopped.reasons.first?.contains("3 are usable; node-4 is cordoned") == true, "\(stopped.reasons)")
 
                 _ = try cluster.ask(cluster.nodes[1], ["uncordon", "node-4"])
                 let after = try cluster.waitUntilReady()

@@ -12,12 +12,10 @@ extension EndToEnd {
             return try JSONValue(parsing: asked.output)
         }
 
-        @Test func `a drill with a frozen shard reports the duration of each recovery step`() throws
-        {
+        @Test func `a drill with a frozen shard reports the duration of each recovery step`() throws {
             try TestCluster.run(ClusterSettings(timing: ["unresponsive_after": "2s"])) { cluster in
                 let before = try cluster.waitUntilReady()
-                let drill = try report(
-                    cluster, ["freeze-shard", "decode-0/1", "--yes", "--timeout", "60"])
+                let drill = try report(cluster, ["freeze-shard", "decode-0/1", "--yes", "--timeout", "60"])
                 #expect(drill["passed"] == true, "\(drill.compact)")
                 #expect(drill.text("node") == "node-4")
                 #expect(drill.elements("restarted") == ["decode-0"], "\(drill.compact)")
@@ -38,27 +36,21 @@ extension EndToEnd {
         }
 
         @Test
-        func `a drill names a killed shard as the first failure, and does nothing without --yes`()
-            throws
-        {
+        func `a drill names a killed shard as the first failure, and does nothing without --yes`() throws {
             // Rank 0 must not end so soon that a busy machine sees its end first.
             let settings = ClusterSettings(environment: ["GLM_REHEARSAL_PEER_LOSS_SECONDS": "5"])
             try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()
-                let timid = try cluster.ask(
-                    cluster.nodes[0], ["drill", "kill-shard", "decode-0/1"])
+                let timid = try cluster.ask(cluster.nodes[0], ["drill", "kill-shard", "decode-0/1"])
                 #expect(timid.code == 1 && timid.output.contains("--yes"), "\(timid.output)")
-                let unknown = try cluster.ask(
-                    cluster.nodes[0], ["drill", "kill-shard", "decod-0/1"])
+                let unknown = try cluster.ask(cluster.nodes[0], ["drill", "kill-shard", "decod-0/1"])
                 #expect(
                     unknown.code == 2 && !unknown.output.contains("--yes")
                         && unknown.output.contains("decode-0"), "\(unknown.output)")
-                let lost = try cluster.ask(
-                    cluster.nodes[0], ["drill", "kill-shard", "decode-0/7", "--yes"])
+                let lost = try cluster.ask(cluster.nodes[0], ["drill", "kill-shard", "decode-0/7", "--yes"])
                 #expect(lost.code == 2, "\(lost.output)")
                 #expect(try cluster.status(cluster.nodes[1]).launches == before.launches)
-                let drill = try report(
-                    cluster, ["kill-shard", "decode-0/1", "--yes", "--timeout", "60"])
+                let drill = try report(cluster, ["kill-shard", "decode-0/1", "--yes", "--timeout", "60"])
                 #expect(drill["passed"] == true && drill["named_right"] == true, "\(drill.compact)")
                 #expect(drill["restart"]?["seconds"]?["detect"]?.numberValue != nil)
                 let help = try cluster.begin(["drill"])
@@ -69,15 +61,11 @@ extension EndToEnd {
 
         @Test func `a drill with the second router restarts only that router`() throws {
             var settings = ClusterSettings()
-            settings.profileFile =
-                "{profile: two, extends: [\(settings.topology.rawValue)], router: {groups: 2}}"
+            settings.profileFile = "{profile: two, extends: [\(settings.topology.rawValue)], router: {groups: 2}}"
             try TestCluster.run(settings) { cluster in
                 try cluster.waitUntilReady()
-                let drill = try report(
-                    cluster, ["kill-shard", "router-1", "--yes", "--timeout", "60"])
-                #expect(
-                    drill["passed"] == true && drill.elements("restarted") == ["router-1"],
-                    "\(drill.compact)")
+                let drill = try report(cluster, ["kill-shard", "router-1", "--yes", "--timeout", "60"])
+                #expect(drill["passed"] == true && drill.elements("restarted") == ["router-1"], "\(drill.compact)")
             }
         }
 
@@ -100,8 +88,7 @@ extension EndToEnd {
                 #expect(killed["passed"] == true && killed.elements("restarted").isEmpty)
                 #expect(killed["seconds"]?["detect"]?.numberValue != nil, "\(drill.output)")
 
-                let frozen = try report(
-                    cluster, ["freeze-agent", node.name, "--for", "6", "--yes", "--timeout", "60"])
+                let frozen = try report(cluster, ["freeze-agent", node.name, "--for", "6", "--yes", "--timeout", "60"])
                 #expect(frozen["passed"] == true, "\(frozen.compact)")
                 #expect(frozen["seconds"]?["detect"]?.numberValue != nil, "\(frozen.compact)")
                 let after = try cluster.waitUntilReady()

@@ -1,5 +1,5 @@
-// Two agents run as the same node, as after copying a virtual machine. The peers keep the first
-// agent. The second learns of it from them and ends. All engines keep serving.
+// Two agents run as the same node, as after copying a virtual machine. The peers keep the first agent. The second
+// learns of it from them and ends. All engines keep serving.
 
 import Base
 import EventLoop
@@ -10,8 +10,7 @@ import Testing
 extension EndToEnd {
     @Suite(.enabled(if: geteuid() == 0, "the copy gets a network of its own"))
     struct DuplicateTests {
-        /// Root directories of several machines. Each has its own machine-id and the real /proc and
-        /// /sys.
+        /// Root directories of several machines. Each has its own machine-id and the real /proc and /sys.
         private final class Machines {
             let directory: String
 
@@ -32,16 +31,12 @@ extension EndToEnd {
             func root(_ place: Int) -> String { "\(directory)/machine-\(place)" }
         }
 
-        /// A copy of the node's state as it is now, in another directory, for a machine with the
-        /// given root.
+        /// A copy of the node's state as it is now, in another directory, for a machine with the given root.
         private func copy(
             _ original: TestNode, in cluster: TestCluster, to root: String, from oldRoot: String
         ) throws -> TestNode {
-            let copy = TestNode(
-                name: original.name, address: original.address,
-                directory: "\(cluster.directory)/copy")
-            let copying = try run(
-                cluster, ["cp", "-a", original.directory, copy.directory], logTo: copy)
+            let copy = TestNode(name: original.name, address: original.address, directory: "\(cluster.directory)/copy")
+            let copying = try run(cluster, ["cp", "-a", original.directory, copy.directory], logTo: copy)
             try #require(try exitCode(of: copying, cluster) == 0)
             try Files.remove(copy.socket)
             let text = String(decoding: try Files.read(copy.configuration), as: UTF8.self)
@@ -52,9 +47,7 @@ extension EndToEnd {
             return copy
         }
 
-        private func run(
-            _ cluster: TestCluster, _ words: [String], logTo node: TestNode
-        ) throws -> ChildProcess {
+        private func run(_ cluster: TestCluster, _ words: [String], logTo node: TestNode) throws -> ChildProcess {
             try Files.makeDirectories(cluster.directory)
             let log = try OpenFile("\(node.directory).log", .append, permissions: 0o600)
             return try ChildProcess(
@@ -73,9 +66,7 @@ extension EndToEnd {
         }
 
         @Test
-        func `the second of two agents of one node ends with exit code 7, and no shard restarts`()
-            throws
-        {
+        func `the second of two agents of one node ends with exit code 7, and no shard restarts`() throws {
             let machines = try Machines(4)
             var settings = ClusterSettings()
             settings.topology = .mixed
@@ -87,8 +78,7 @@ extension EndToEnd {
                 let agent = try #require(cluster.agents[original]?.pid)
                 let shards = Set(cluster.shards(on: original).map(\.processID))
                 #expect(!shards.isEmpty)
-                let copy = try copy(
-                    original, in: cluster, to: machines.root(3), from: machines.root(1))
+                let copy = try copy(original, in: cluster, to: machines.root(3), from: machines.root(1))
 
                 let peers = cluster.nodes.filter { $0 != original }.map(\.address)
                 let duplicate = try run(
@@ -101,13 +91,10 @@ extension EndToEnd {
                     $0.notes.contains { $0.contains("two agents run as \(original.name)") }
                 }
                 #expect(try exitCode(of: duplicate, cluster) == 7)
-                let told = String(
-                    decoding: try Files.read("\(copy.directory).log"), as: UTF8.self)
+                let told = String(decoding: try Files.read("\(copy.directory).log"), as: UTF8.self)
                 #expect(told.contains("another agent runs as node \(original.name)"), "\(told)")
                 #expect(told.contains("This agent ends, and its engines continue"), "\(told)")
-                #expect(
-                    told.contains("\(copy.directory)/consensus was made on another machine"),
-                    "\(told)")
+                #expect(told.contains("\(copy.directory)/consensus was made on another machine"), "\(told)")
 
                 let after = try cluster.waitUntilReady(on: original)
                 #expect(after.groups == before.groups && after.epoch == before.epoch)

@@ -1,5 +1,5 @@
-// The environment in which engines start, and what every agent reports about every node. The agents
-// run on pretend nodes, and the engine writes its environment to a file.
+// The environment in which engines start, and what every agent reports about every node. The agents run on pretend
+// nodes, and the engine writes its environment to a file.
 
 import Base
 import EventLoop
@@ -11,11 +11,8 @@ extension EndToEnd {
         /// Variables in the environment of the agents.
         private static let leaked = ["LD_LIBRARY_PATH": "/of/the/agent", "GLM_TEST_LEAK": "1"]
 
-        /// A cluster on these hosts, with one mixed group. Its engines write their environment to a
-        /// directory.
-        private func run(
-            on hosts: [PretendNode], _ body: (TestCluster, String) throws -> Void
-        ) throws {
+        /// A cluster on these hosts, with one mixed group. Its engines write their environment to a directory.
+        private func run(on hosts: [PretendNode], _ body: (TestCluster, String) throws -> Void) throws {
             let directory = try TestCluster.makeDirectory()
             defer { try? Files.removeTree(directory) }
             var settings = ClusterSettings()
@@ -45,17 +42,14 @@ extension EndToEnd {
         private func environment(_ path: String) throws -> [String: String] {
             let text = String(decoding: try Files.read(path), as: UTF8.self)
             let pairs = text.split(separator: "\0").compactMap { entry -> (String, String)? in
-                let parts = entry.split(
-                    separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+                let parts = entry.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
                 return parts.count == 2 ? (String(parts[0]), String(parts[1])) : nil
             }
             return Dictionary(pairs, uniquingKeysWith: { $1 })
         }
 
         @Test
-        func `engines start with the environment that the vendor's scripts set in a clean shell`()
-            throws
-        {
+        func `engines start with the environment that the vendor's scripts set in a clean shell`() throws {
             let hosts = try [
                 PretendNode(["server": "1", "layout": "cann"]),
                 PretendNode(["server": "2", "layout": "toolkit"]),
@@ -75,23 +69,19 @@ extension EndToEnd {
                             "\(home)/lib64", "/usr/local/Ascend/driver/lib64/driver",
                         ])
                     // The variables of the profile are added to it.
-                    #expect(
-                        found["HCCL_BUFFSIZE"] != nil && found["GLM_REHEARSAL_LOAD_SECONDS"] != nil)
+                    #expect(found["HCCL_BUFFSIZE"] != nil && found["GLM_REHEARSAL_LOAD_SECONDS"] != nil)
                 }
                 #expect(hosts.map(\.sourced.count) == [2, 2], "each script is sourced once")
             }
         }
 
         @Test
-        func `without vendor scripts, engines inherit the agent's environment, and status says so`()
-            throws
-        {
+        func `without vendor scripts, engines inherit the agent's environment, and status says so`() throws {
             let hosts = try (1...2).map { try PretendNode(["server": "\($0)", "scripts": "0"]) }
             try run(on: hosts) { cluster, directory in
                 _ = try cluster.waitUntilReady()
                 let found = try environment("\(directory)/mixed-0.g1.r0.env")
-                #expect(
-                    found["GLM_TEST_LEAK"] == "1" && found["LD_LIBRARY_PATH"] == "/of/the/agent")
+                #expect(found["GLM_TEST_LEAK"] == "1" && found["LD_LIBRARY_PATH"] == "/of/the/agent")
                 let document = try document(cluster, ["status", "--json"])
                 let notes = Status(json: document).notes
                 for node in cluster.nodes {

@@ -1,5 +1,5 @@
-// A disk that hangs. The test freezes a small file system, so that writes to it wait in the kernel
-// and ignore all signals.
+// A disk that hangs. The test freezes a small file system, so that writes to it wait in the kernel and ignore all
+// signals.
 
 import Base
 import EventLoop
@@ -67,9 +67,7 @@ extension EndToEnd {
         }
 
         @Test(.enabled(if: canFreeze, "a small disk is mounted and frozen"))
-        func `an agent joins the cluster even if a process of its engine hangs in the kernel`()
-            throws
-        {
+        func `an agent joins the cluster even if a process of its engine hangs in the kernel`() throws {
             try TestCluster.run { cluster in
                 let before = try cluster.waitUntilReady()
                 let victim = cluster.nodes[1]
@@ -85,8 +83,7 @@ extension EndToEnd {
                         }
                     }).first)
                 try shell(cluster, "fsfreeze -f \(disk)")
-                // A process of that shard, by its environment. It waits for its write and ignores
-                // signals.
+                // A process of that shard, by its environment. It waits for its write and ignores signals.
                 let stuck = try ChildProcess(
                     cluster.loop,
                     ChildSpecification(
@@ -108,15 +105,13 @@ extension EndToEnd {
                             $0.contains("SIGKILL does not end process \(stuck.pid) of \(shard)")
                         }
                 }
-                // Its generation has failed. The next one must not start while the process still
-                // holds the dies.
+                // Its generation has failed. The next one must not start while the process still holds the dies.
                 try cluster.wait(for: "the stop", on: witness) {
                     $0.groups[0].state == "stopping" || $0.groups[0].state == "waiting"
                 }
                 try shell(cluster, "fsfreeze -u \(disk)")
                 try cluster.wait(for: "the next generation", on: witness) {
-                    $0.isReady && !$0.notes.contains { $0.contains("SIGKILL") }
-                        && $0.groups[0].generation == 2
+                    $0.isReady && !$0.notes.contains { $0.contains("SIGKILL") } && $0.groups[0].generation == 2
                 }
             }
         }
@@ -137,12 +132,10 @@ extension EndToEnd {
             let child = try ChildProcess(
                 cluster.loop,
                 ChildSpecification(
-                    executable: "/bin/sh", arguments: ["-c", script],
-                    descriptors: [.null, .null, .inherit(2)])
+                    executable: "/bin/sh", arguments: ["-c", script], descriptors: [.null, .null, .inherit(2)])
             ) { exit = $0 }
             defer { withExtendedLifetime(child) {} }
-            guard cluster.loop.run(within: timeout, until: { exit != nil }),
-                exit == .exited(code: 0)
+            guard cluster.loop.run(within: timeout, until: { exit != nil }), exit == .exited(code: 0)
             else { throw TestFailure("sh: \(script): \(String(describing: exit))") }
         }
     }

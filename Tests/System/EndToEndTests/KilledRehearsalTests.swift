@@ -8,26 +8,21 @@ import Testing
 
 extension EndToEnd {
     @Suite struct KilledRehearsalTests {
-        @Test func `all processes of a killed rehearsal end, even on a node without an agent`()
-            throws
-        {
+        @Test func `all processes of a killed rehearsal end, even on a node without an agent`() throws {
             let loop = try Loop()
             defer { loop.close() }
             let directory = try TestCluster.makeDirectory()
             defer { try? Files.removeTree(directory) }
             let site = "\(directory)/site"
             let before = try listeners()
-            let rehearsal = try Command(
-                loop, ["rehearse", "--dir", site], outputTo: "\(directory)/rehearse")
+            let rehearsal = try Command(loop, ["rehearse", "--dir", site], outputTo: "\(directory)/rehearse")
             defer { rehearsal.kill() }
             try rehearsal.waitUntilRehearsed()
             let own = try listeners().subtracting(before)
             #expect(!own.isEmpty)
 
-            // The rehearsal would restart this agent after two seconds. Without both, the shims
-            // must end by themselves.
-            let agent = try #require(
-                TestCluster.processes(of: "\(site)/node-2").first { $0.arguments.contains("run") })
+            // The rehearsal would restart this agent after two seconds. Without both, the shims must end by themselves.
+            let agent = try #require(TestCluster.processes(of: "\(site)/node-2").first { $0.arguments.contains("run") })
             agent.identity.send(signal: SIGKILL)
             try rehearsal.process.kill(SIGKILL)
 

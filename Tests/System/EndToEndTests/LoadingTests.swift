@@ -19,8 +19,7 @@ extension EndToEnd {
                         return ranks.count == 2
                             && ranks.allSatisfy {
                                 let fraction = $0["progress"]?["fraction"]?.numberValue ?? 0
-                                return $0["progress"]?.text("phase") == "weights"
-                                    && fraction > 0 && fraction < 1
+                                return $0["progress"]?.text("phase") == "weights" && fraction > 0 && fraction < 1
                             }
                     }
                 }
@@ -30,9 +29,7 @@ extension EndToEnd {
         }
 
         @Test
-        func `a spare is warm, a failed start loses its compile cache, and why tells the starts`()
-            throws
-        {
+        func `a spare is warm, a failed start loses its compile cache, and why tells the starts`() throws {
             let hosts = try (1...3).map { try PretendNode(["server": "\($0)"]) }
             let directory = try TestCluster.makeDirectory()
             defer { try? Files.removeTree(directory) }
@@ -67,8 +64,8 @@ extension EndToEnd {
             try cluster.wait(for: "the end of the warming") { _ in (try? notes()) == 0 }
         }
 
-        /// Kills the first generation while it serves, and the second one while it loads. Each time another node
-        /// is first, so that the group stays on its nodes.
+        /// Kills the first generation while it serves, and the second one while it loads. Each time another node is
+        /// first, so that the group stays on its nodes.
         private func cache(ofGeneration number: Int, in cluster: TestCluster) throws -> String {
             let status = try cluster.wait(for: "generation \(number) to run") {
                 let group = $0.json.elements("groups").first
@@ -94,8 +91,7 @@ extension EndToEnd {
             let asked = cluster.nodes[2]
             try cluster.wait(for: "the starts of both nodes", on: asked) { _ in
                 let text = try? cluster.ask(asked, ["why", "mixed-0", "--json"]).output
-                let starts =
-                    (try? JSONValue(parsing: text ?? ""))?["starts"]?.elements("nodes") ?? []
+                let starts = (try? JSONValue(parsing: text ?? ""))?["starts"]?.elements("nodes") ?? []
                 return starts.map { $0.text("outcome") }
                     == ["served", "served", "failed", "failed", "served", "served"]
                     && starts.suffix(2).allSatisfy {
@@ -109,8 +105,7 @@ extension EndToEnd {
                 }
             }
             let path = "\(cluster.directory)/bundle"
-            let command = try cluster.begin(
-                ["why", "mixed-0", "--output", path, "--socket", asked.socket])
+            let command = try cluster.begin(["why", "mixed-0", "--output", path, "--socket", asked.socket])
             _ = try command.exitCode()
             let bundle = try Files.text(path)
             for part in [
@@ -122,9 +117,7 @@ extension EndToEnd {
             #expect(!bundle.contains("\nnot available: "), "\(bundle)")
         }
 
-        @Test func `a long absence of an agent does not interrupt the loading of its engine`()
-            throws
-        {
+        @Test func `a long absence of an agent does not interrupt the loading of its engine`() throws {
             var settings = ClusterSettings()
             settings.environment = ["GLM_REHEARSAL_LOAD_SECONDS": "20"]
             try TestCluster.run(settings) { cluster in
@@ -132,8 +125,7 @@ extension EndToEnd {
                     let ranks =
                         status.json.elements("groups")
                         .first { $0.text("name") == "decode-0" }?.elements("ranks") ?? []
-                    return ranks.count == 2
-                        && ranks.allSatisfy { $0["progress"]?.text("phase") == "weights" }
+                    return ranks.count == 2 && ranks.allSatisfy { $0["progress"]?.text("phase") == "weights" }
                 }
                 let decode = loading.json.elements("groups").first { $0.text("name") == "decode-0" }
                 let name = decode?.elements("ranks").last?.text("node") ?? ""
@@ -142,14 +134,12 @@ extension EndToEnd {
                 try cluster.end(node, signal: SIGKILL)
                 let waits = try cluster.wait(for: "the word that it is waited for", on: witness) {
                     $0.json.elements("groups").contains {
-                        $0.text("why").contains(
-                            "the agent of \(name) is gone, but its host answers")
+                        $0.text("why").contains("the agent of \(name) is gone, but its host answers")
                     }
                 }
                 let why = waits.json.elements("groups").map { $0.text("why") }.joined()
                 #expect(why.contains("while it makes progress, until 20"), "\(why)")
-                // Three times the stable view time, and longer than the limit for an unresponsive
-                // engine.
+                // Three times the stable view time, and longer than the limit for an unresponsive engine.
                 cluster.pause(.seconds(6))
                 try cluster.start(node)
                 let ready = try cluster.waitUntilReady(on: witness)

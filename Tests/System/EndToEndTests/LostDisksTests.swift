@@ -7,16 +7,13 @@ import Testing
 
 extension EndToEnd {
     @Suite struct LostDisksTests {
-        @Test func `after three of four nodes lose their disks, the state of the fourth is kept`()
-            throws
-        {
+        @Test func `after three of four nodes lose their disks, the state of the fourth is kept`() throws {
             try TestCluster.run { cluster in
                 try cluster.waitUntilReady()
                 #expect(try cluster.ask(cluster.nodes[0], ["stop", "--yes"]).code == 0)
                 try loseDisks(of: Array(cluster.nodes[0...2]), cluster)
                 try cluster.wait(for: "the cluster to go on", on: cluster.nodes[1]) {
-                    $0.hasQuorum && $0.term > 1 << 20
-                        && $0.reasons == ["the deployment is stopped by the operator"]
+                    $0.hasQuorum && $0.term > 1 << 20 && $0.reasons == ["the deployment is stopped by the operator"]
                 }
                 #expect(cluster.nodes.allSatisfy { cluster.shards(on: $0).isEmpty })
                 let start = try cluster.ask(cluster.nodes[1], ["start"])
@@ -26,9 +23,7 @@ extension EndToEnd {
         }
 
         @Test
-        func `engines keep serving and can be restarted after all other nodes lose their disks`()
-            throws
-        {
+        func `engines keep serving and can be restarted after all other nodes lose their disks`() throws {
             var settings = ClusterSettings(topology: .mixed)
             settings.spares = 3
             try TestCluster.run(settings) { cluster in
@@ -55,22 +50,18 @@ extension EndToEnd {
                 let after = try cluster.wait(for: "a new cluster") {
                     $0.isReady && $0.members.values.allSatisfy { $0 == "alive" }
                 }
-                #expect(
-                    after.launches == before.launches, "\(cluster.agentLog(cluster.nodes[0]))")
+                #expect(after.launches == before.launches, "\(cluster.agentLog(cluster.nodes[0]))")
             }
         }
 
-        @Test func `a late node sets its older cluster state aside, and its engine keeps serving`()
-            throws
-        {
+        @Test func `a late node sets its older cluster state aside, and its engine keeps serving`() throws {
             try TestCluster.run { cluster in
                 let before = try cluster.waitUntilReady()
                 let late = cluster.nodes[3]
                 try cluster.end(late, signal: SIGKILL)
                 try loseDisks(of: Array(cluster.nodes[0...2]), cluster)
                 let begun = try cluster.wait(for: "a new cluster without it") {
-                    $0.hasQuorum
-                        && $0.notes.contains { $0.contains("\(late.name) did not answer") }
+                    $0.hasQuorum && $0.notes.contains { $0.contains("\(late.name) did not answer") }
                 }
                 #expect(begun.term < 1 << 20)
                 // Without an operator's order, the cluster would return to the older state.
@@ -83,16 +74,12 @@ extension EndToEnd {
                 }
                 #expect(after.launches == before.launches, "\(cluster.agentLog(late))")
                 let kept = try Files.list(late.directory).map(\.name)
-                #expect(
-                    kept.contains { $0.hasPrefix("consensus.set-aside-") },
-                    "\(cluster.agentLog(late))")
+                #expect(kept.contains { $0.hasPrefix("consensus.set-aside-") }, "\(cluster.agentLog(late))")
             }
         }
 
         @Test
-        func `an operator's order to a new cluster also takes effect on a node that joins late`()
-            throws
-        {
+        func `an operator's order to a new cluster also takes effect on a node that joins late`() throws {
             try TestCluster.run { cluster in
                 try cluster.waitUntilReady()
                 let (first, late) = (cluster.nodes[0], cluster.nodes[3])
@@ -114,9 +101,7 @@ extension EndToEnd {
         }
 
         @Test
-        func `the status says why two of three voters elect no leader after one has lost its disk`()
-            throws
-        {
+        func `the status says why two of three voters elect no leader after one has lost its disk`() throws {
             try TestCluster.run(ClusterSettings(topology: .mixed, spares: 1)) { cluster in
                 try cluster.waitUntilReady()
                 try cluster.end(cluster.nodes[1], signal: SIGKILL)

@@ -18,8 +18,7 @@ extension EndToEnd {
             guard let (code, text) = try? cluster.ask(node, ["members", "--json"]), code == 0,
                 let members = try? JSONValue(parsing: text).elements("members")
             else { return nil }
-            return Dictionary(
-                uniqueKeysWithValues: members.map { ($0.text("node"), $0.text("role")) })
+            return Dictionary(uniqueKeysWithValues: members.map { ($0.text("node"), $0.text("role")) })
         }
 
         @Test func `one node joins and another is removed, and no engine restarts`() throws {
@@ -74,9 +73,7 @@ extension EndToEnd {
             }
         }
 
-        @Test func `after most nodes are lost, one node continues alone, and no engine restarts`()
-            throws
-        {
+        @Test func `after most nodes are lost, one node continues alone, and no engine restarts`() throws {
             var settings = ClusterSettings()
             settings.topology = .mixed
             settings.spares = 1
@@ -103,8 +100,7 @@ extension EndToEnd {
                     roles(cluster, survivor) == ["node-1": "voter"]
                 }
                 #expect(try cluster.ask(survivor, ["events"]).output.contains("(asked by user "))
-                // The other server has lost the cluster's state but still has the record of its
-                // engine.
+                // The other server has lost the cluster's state but still has the record of its engine.
                 try Files.removeTree("\(reborn.directory)/consensus")
                 try joining(cluster, reborn)
                 try cluster.start(reborn)

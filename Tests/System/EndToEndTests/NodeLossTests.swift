@@ -6,9 +6,7 @@ import Testing
 extension EndToEnd {
     @Suite struct NodeLossTests {
         @Test
-        func `a group waits for its lost node, names it, and runs again when the node returns`()
-            throws
-        {
+        func `a group waits for its lost node, names it, and runs again when the node returns`() throws {
             try TestCluster.run { cluster in
                 let before = try cluster.waitUntilReady()
                 let lost = cluster.nodes[3]
@@ -33,9 +31,7 @@ extension EndToEnd {
             }
         }
 
-        @Test func `a spare node takes the rank of a lost node, and the other group keeps running`()
-            throws
-        {
+        @Test func `a spare node takes the rank of a lost node, and the other group keeps running`() throws {
             var settings = ClusterSettings()
             settings.spares = 1
             try TestCluster.run(settings) { cluster in
@@ -54,18 +50,14 @@ extension EndToEnd {
         }
 
         @Test(arguments: ["prefill-0", "prefill-3"])
-        func `three prefill groups keep serving when the node of the fourth is lost`(
-            name: String
-        ) throws {
+        func `three prefill groups keep serving when the node of the fourth is lost`(name: String) throws {
             var settings = ClusterSettings()
             settings.topology = .fourPrefills
             try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()
                 let lost = try cluster.node(before.group(name)?.ranks[0].node)
                 try cluster.lose(lost)
-                let waiting = try cluster.wait(
-                    for: "\(name) waits, and the router does not"
-                ) {
+                let waiting = try cluster.wait(for: "\(name) waits, and the router does not") {
                     $0.group(name)?.state == "waiting" && $0.router?.state == "ready"
                 }
                 let asked = try #require(cluster.nodes.first { $0 != lost })

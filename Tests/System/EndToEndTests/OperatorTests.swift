@@ -18,21 +18,16 @@ extension EndToEnd {
         }
 
         @Test
-        func `stop ends all shards, start launches them again, and restart restarts one group`()
-            throws
-        {
+        func `stop ends all shards, start launches them again, and restart restarts one group`() throws {
             try TestCluster.run(ClusterSettings(environment: visibleLoad)) { cluster in
                 try cluster.waitUntilReady()
-                let log = try cluster.begin(
-                    ["logs", "decode-0/1", "-f", "--socket", cluster.nodes[0].socket])
+                let log = try cluster.begin(["logs", "decode-0/1", "-f", "--socket", cluster.nodes[0].socket])
                 try cluster.wait(for: "the log") { log.output.contains("node rank 1 of 2") }
                 try checkThatStopNeedsYes(cluster)
                 let stop = try cluster.ask(cluster.nodes[3], ["stop", "--yes"])
                 #expect(stop.code == 0, "\(stop.output)")
                 #expect(stop.output.contains("the deployment: stop agreed"), "\(stop.output)")
-                #expect(
-                    stop.output.hasSuffix("done: the deployment has stopped\n"),
-                    "\(stop.output)")
+                #expect(stop.output.hasSuffix("done: the deployment has stopped\n"), "\(stop.output)")
                 #expect(cluster.nodes.allSatisfy { cluster.shards(on: $0).isEmpty })
                 let stopped = try cluster.wait(for: "stopped") {
                     $0.groups.allSatisfy { $0.state == "stopped" }
@@ -53,8 +48,7 @@ extension EndToEnd {
                 let restart = try cluster.ask(cluster.nodes[1], ["restart", "decode-0", "--yes"])
                 #expect(restart.code == 0, "\(restart.output)")
                 #expect(restart.output.contains("the time of 1 load"), "\(restart.output)")
-                #expect(
-                    restart.output.contains("decode-0: generation 3 starting"), "\(restart.output)")
+                #expect(restart.output.contains("decode-0: generation 3 starting"), "\(restart.output)")
 
                 #expect(restart.output.hasSuffix("done: decode-0 serves\n"), "\(restart.output)")
                 let after = try cluster.waitUntilReady()
@@ -63,9 +57,7 @@ extension EndToEnd {
                 #expect(after.json.elements("groups").allSatisfy { $0.number("restarts") == 0 })
                 let unknown = try cluster.ask(cluster.nodes[1], ["restart", "prefil-0"])
                 #expect(unknown.code == 2)
-                #expect(
-                    unknown.output.contains("did you mean \"prefill-0\"? There are: "),
-                    "\(unknown.output)")
+                #expect(unknown.output.contains("did you mean \"prefill-0\"? There are: "), "\(unknown.output)")
                 for (kind, name) in [
                     ("group", "decode-0"), ("node", "node-4"), ("shard", "decode-0/1"),
                 ] {
@@ -86,9 +78,7 @@ extension EndToEnd {
                 #expect(late.code == 8 || late.code == 4, "\(late.output)")
                 for node in cluster.nodes.dropFirst() { try cluster.start(node) }
                 try cluster.waitUntilReady()
-                #expect(
-                    try cluster.ask(asked, ["wait", "ready"]).output == "done: every group serves\n"
-                )
+                #expect(try cluster.ask(asked, ["wait", "ready"]).output == "done: every group serves\n")
                 try cluster.lose(cluster.nodes[3])
                 try cluster.wait(for: "the loss") { $0.members["node-4"] == "dead" }
                 let restart = try cluster.ask(asked, ["restart", "decode-0", "--yes"])
@@ -139,9 +129,7 @@ extension EndToEnd {
                 let (code, group) = try cluster.ask(last, ["logs", "decode-0", "--since", "10m"])
                 let lines = group.split(separator: "\n")
                 let labels = [2, 3].map { "\($0 - 2) \(cluster.nodes[$0].name) | " }
-                #expect(
-                    code == 0 && lines.allSatisfy { line in labels.contains { line.hasPrefix($0) } }
-                )
+                #expect(code == 0 && lines.allSatisfy { line in labels.contains { line.hasPrefix($0) } })
                 let times = lines.compactMap { $0.firstMatch(of: #/\[(20[^ ]+) /#)?.output.1 }
                 #expect(times == times.sorted() && times.count > 10, "\(group)")
                 let facts = try cluster.ask(first, ["logs", "decode-0", "-n", "3", "--json"])
@@ -153,16 +141,14 @@ extension EndToEnd {
                 let none = try cluster.ask(first, ["logs", "prefill-9/0"])
                 #expect(none.code == 2 && none.output.contains("decode-0/1"), "\(none.output)")
 
-                let log = try cluster.begin(
-                    ["logs", "decode-0/0", "-f", "-n", "1", "--socket", first.socket])
+                let log = try cluster.begin(["logs", "decode-0/0", "-f", "-n", "1", "--socket", first.socket])
                 let events = try cluster.begin(["events", "-f", "--socket", last.socket])
                 try cluster.wait(for: "what there is") {
                     !log.lines.isEmpty && events.lines.count >= 5
                 }
                 #expect(!log.output.contains("node rank 0 of 2"), "only the last line is old")
                 let url = ready.group("decode-0")?.url ?? ""
-                _ = try HTTPClient.sendAndWait(
-                    .json(.post, "\(url)/rehearsal/fault", ["fault": "wedge"]))
+                _ = try HTTPClient.sendAndWait(.json(.post, "\(url)/rehearsal/fault", ["fault": "wedge"]))
                 try cluster.wait(for: "the log to be followed") {
                     log.output.contains("told to wedge")
                 }
@@ -199,8 +185,7 @@ extension EndToEnd {
                 """
             try TestCluster.run(settings) { cluster in
                 let ready = try cluster.waitUntilReady()
-                try cluster.checkAnswers(
-                    ready, KnownAnswers(cluster, on: cluster.nodes[0]))
+                try cluster.checkAnswers(ready, KnownAnswers(cluster, on: cluster.nodes[0]))
                 let addresses = cluster.nodes.map(\.address).joined(separator: ",")
                 let render = try cluster.begin([
                     "render", settings.topology.rawValue, "--nodes", addresses,
@@ -221,8 +206,7 @@ extension EndToEnd {
         }
 
         private func lines(_ path: String) throws -> [String] {
-            String(decoding: try Files.read(path), as: UTF8.self).split(separator: "\n")
-                .map(String.init)
+            String(decoding: try Files.read(path), as: UTF8.self).split(separator: "\n").map(String.init)
         }
     }
 }

@@ -26,9 +26,7 @@ extension EndToEnd {
         }
 
         @Test
-        func `a follower with another table of faults has the same state, and starts its rank`()
-            throws
-        {
+        func `a follower with another table of faults has the same state, and starts its rank`() throws {
             let directory = try TestCluster.makeDirectory()
             defer { try? Files.removeTree(directory) }
             let engine = """
@@ -39,8 +37,7 @@ extension EndToEnd {
 
                 """
             try Files.replace("\(directory)/engine", with: Array(engine.utf8), permissions: 0o700)
-            let settings = ClusterSettings(
-                topology: .mixed, spares: 2, engine: "{command: [\(directory)/engine]}")
+            let settings = ClusterSettings(topology: .mixed, spares: 2, engine: "{command: [\(directory)/engine]}")
             try TestCluster.run(settings) { cluster in
                 // The copy would not give up after one start.
                 let failed = try cluster.wait(for: "failed") { $0.groups.first?.state == "failed" }
@@ -48,20 +45,16 @@ extension EndToEnd {
                 try Files.replace("\(directory)/repaired", with: [])
                 #expect(try cluster.ask(cluster.nodes[0], ["start"]).code == 0)
                 try cluster.waitUntilReady()
-                #expect(
-                    try cluster.ask(cluster.nodes[0], ["restart", "mixed-0", "--yes"]).code == 0)
+                #expect(try cluster.ask(cluster.nodes[0], ["restart", "mixed-0", "--yes"]).code == 0)
                 let before = try cluster.wait(for: "generation 3") {
                     $0.isReady && $0.groups[0].generation == 3
                 }
 
-                let follower = try cluster.node(
-                    before.groups[0].ranks.map(\.node).first { $0 != before.leader })
+                let follower = try cluster.node(before.groups[0].ranks.map(\.node).first { $0 != before.leader })
                 try cluster.end(follower, signal: SIGTERM)
                 try cluster.start(follower, program: patchedProgram(in: cluster))
                 for node in cluster.nodes {
-                    #expect(
-                        try cluster.waitUntilReady(on: node).launches == before.launches,
-                        "\(node.name)")
+                    #expect(try cluster.waitUntilReady(on: node).launches == before.launches, "\(node.name)")
                 }
                 try cluster.kill(before.groups[0].pids[0])
                 let after = try cluster.wait(for: "generation 4") {

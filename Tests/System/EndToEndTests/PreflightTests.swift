@@ -25,8 +25,7 @@ extension EndToEnd {
             settings.hostRoots = hosts.map(\.directory)
             try TestCluster.run(settings) { cluster in
                 try cluster.wait(for: "the gate to close") {
-                    $0.group("mixed-0")?.why.contains("SGLang rejects the command of mixed-0/")
-                        ?? false
+                    $0.group("mixed-0")?.why.contains("SGLang rejects the command of mixed-0/") ?? false
                 }
                 #expect(cluster.nodes.flatMap { cluster.shards(on: $0) }.isEmpty)
                 let words = python.preflightWords
@@ -44,8 +43,7 @@ extension EndToEnd {
                 _ = try cluster.waitUntilReady()
                 for host in hosts {
                     #expect(try text(host, "vm/swappiness") == "0")
-                    #expect(
-                        try text(host, "net/ipv4/ip_local_reserved_ports").contains("60000-60031"))
+                    #expect(try text(host, "net/ipv4/ip_local_reserved_ports").contains("60000-60031"))
                 }
             }
         }
@@ -84,8 +82,7 @@ extension EndToEnd {
 
         private func text(_ host: PretendNode, _ parameter: String) throws -> String {
             let bytes = try Files.read("\(host.directory)/proc/sys/\(parameter)")
-            return String(decoding: bytes, as: UTF8.self).split(separator: "\n").first
-                .map(String.init) ?? ""
+            return String(decoding: bytes, as: UTF8.self).split(separator: "\n").first.map(String.init) ?? ""
         }
     }
 }

@@ -1,6 +1,5 @@
-// The router of the published deployments, sglang-router from PyPI, runs between real agents and
-// rehearsal engines. `Tests/run` installs it in a Python environment. Without that environment the
-// suite is skipped.
+// The router of the published deployments, sglang-router from PyPI, runs between real agents and rehearsal engines.
+// `Tests/run` installs it in a Python environment. Without that environment the suite is skipped.
 
 import Base
 import EventLoop
@@ -11,9 +10,7 @@ extension EndToEnd {
     @Suite(.enabled(if: PythonEnvironment.hasRouter, "Tests/run makes .build/venv"))
     struct RealRouterTests {
         @Test
-        func `the real router drops a failed prefill group and gets it back after its restart`()
-            throws
-        {
+        func `the real router drops a failed prefill group and gets it back after its restart`() throws {
             try run(.fourPrefills, apiKey: "key-of-the-router") { cluster, known in
                 let workers = { try self.workers($0, of: cluster) }
                 let before = try cluster.waitUntilReady()
@@ -34,11 +31,9 @@ extension EndToEnd {
             }
         }
 
-        /// The prefill groups are killed one after the other while a client sends requests. Some of
-        /// the four groups always serve.
-        @Test func `the real router keeps answering while prefill groups are killed in turn`()
-            throws
-        {
+        /// The prefill groups are killed one after the other while a client sends requests. Some of the four groups
+        /// always serve.
+        @Test func `the real router keeps answering while prefill groups are killed in turn`() throws {
             try run(.fourPrefills) { cluster, known in
                 let ready = try cluster.waitUntilReady()
                 var asked = 0
@@ -80,9 +75,7 @@ extension EndToEnd {
         }
 
         @Test
-        func `if its node is lost, the real router runs on another node with all its workers`()
-            throws
-        {
+        func `if its node is lost, the real router runs on another node with all its workers`() throws {
             try run(.onePrefill, spares: 1) { cluster, _ in
                 let before = try cluster.waitUntilReady()
                 let lost = try cluster.node(before.router?.ranks.first?.node)
@@ -103,9 +96,7 @@ extension EndToEnd {
             }
         }
 
-        @Test func `real routers in front of mixed groups follow their number without a restart`()
-            throws
-        {
+        @Test func `real routers in front of mixed groups follow their number without a restart`() throws {
             try run(.mixed, spares: 2) { cluster, _ in
                 let node = cluster.nodes[0]
                 func scale(_ groups: Int) throws -> Status {
@@ -113,12 +104,10 @@ extension EndToEnd {
                         try Files.read(node.configuration)
                         + Array("\ngroups: {mixed: \(groups), router: 2}\n".utf8)
                     try Files.replace("\(node.directory)/new.yaml", with: text)
-                    let applied = try cluster.ask(
-                        node, ["apply", "\(node.directory)/new.yaml", "--yes", "--no-wait"])
+                    let applied = try cluster.ask(node, ["apply", "\(node.directory)/new.yaml", "--yes", "--no-wait"])
                     #expect(applied.code == 0, "\(applied.output)")
                     let status = try cluster.wait(for: "\(groups) groups") {
-                        $0.isReady && $0.groups.count == groups
-                            && $0.json.elements("routers").count == 2
+                        $0.isReady && $0.groups.count == groups && $0.json.elements("routers").count == 2
                     }
                     try cluster.wait(for: "the router to know them") {
                         try Set(workers(status)) == Set(status.groups.map(\.url))
@@ -133,9 +122,7 @@ extension EndToEnd {
         }
 
         @Test(arguments: [true, false])
-        func `the real router and the rehearsal router count the same failed requests`(isReal: Bool)
-            throws
-        {
+        func `the real router and the rehearsal router count the same failed requests`(isReal: Bool) throws {
             func check(_ cluster: TestCluster) throws {
                 let ready = try cluster.waitUntilReady()
                 let failed = { (status: Status) in status.json["service"]?["failed_requests"] }

@@ -9,9 +9,7 @@ import Testing
 extension EndToEnd {
     @Suite struct RehearseTests {
         @Test(arguments: Topology.allCases)
-        func `a rehearsal gives the expected answer and leaves no process or file behind`(
-            topology: Topology
-        ) throws {
+        func `a rehearsal gives the expected answer and leaves no process or file behind`(topology: Topology) throws {
             let loop = try Loop()
             defer { loop.close() }
             let directory = try TestCluster.makeDirectory()
@@ -50,8 +48,7 @@ extension EndToEnd {
             let directory = try TestCluster.makeDirectory()
             defer { try? Files.removeTree(directory) }
             let site = "\(directory)/site"
-            let rehearsal = try Command(
-                loop, ["rehearse", "--dir", site], outputTo: "\(directory)/rehearse")
+            let rehearsal = try Command(loop, ["rehearse", "--dir", site], outputTo: "\(directory)/rehearse")
             defer {
                 try? rehearsal.process.kill(SIGTERM)
                 _ = loop.run(within: timeout) { rehearsal.process.exit != nil }
@@ -69,8 +66,7 @@ extension EndToEnd {
             #expect(try rehearsal.exitCode() == 0, "\(rehearsal.errorOutput)")
         }
 
-        @Test func `a rehearsal ends as soon as a group has failed for good, and says why`() throws
-        {
+        @Test func `a rehearsal ends as soon as a group has failed for good, and says why`() throws {
             let loop = try Loop()
             defer { loop.close() }
             let directory = try TestCluster.makeDirectory()

@@ -9,18 +9,14 @@ extension EndToEnd {
         /// A copy of the node's configuration file with one changed value for decode.
         private func changedFile(_ cluster: TestCluster) throws -> String {
             let path = "\(cluster.nodes[0].directory)/changed.yaml"
-            let text = String(
-                decoding: try Files.read(cluster.nodes[0].configuration), as: UTF8.self)
+            let text = String(decoding: try Files.read(cluster.nodes[0].configuration), as: UTF8.self)
             let changed = text.replacing(
-                "overrides:\n",
-                with: "overrides:\n  roles: {decode: {environment: {GLM_REHEARSAL_MARK: \"7\"}}}\n")
+                "overrides:\n", with: "overrides:\n  roles: {decode: {environment: {GLM_REHEARSAL_MARK: \"7\"}}}\n")
             try Files.replace(path, with: Array(changed.utf8))
             return path
         }
 
-        @Test func `a change is shown exactly and restarts only the groups that it concerns`()
-            throws
-        {
+        @Test func `a change is shown exactly and restarts only the groups that it concerns`() throws {
             var settings = ClusterSettings()
             settings.hasOwnStore = true
             try TestCluster.run(settings) { cluster in
@@ -80,9 +76,7 @@ extension EndToEnd {
             }
         }
 
-        @Test func `the printed deployment can be edited and applied, and a revision restored`()
-            throws
-        {
+        @Test func `the printed deployment can be edited and applied, and a revision restored`() throws {
             try TestCluster.run(ClusterSettings(topology: .mixed)) { cluster in
                 let before = try cluster.waitUntilReady()
                 let (node, path) = (cluster.nodes[1], "\(cluster.nodes[1].directory)/new.yaml")
@@ -113,8 +107,7 @@ extension EndToEnd {
                 let (node, path) = (cluster.nodes[1], "\(cluster.nodes[1].directory)/new.yaml")
                 let text = String(decoding: try Files.read(node.configuration), as: UTF8.self)
                     .replacing(Topology.onePrefill.rawValue, with: Topology.mixed.rawValue)
-                try Files.replace(
-                    path, with: Array("\(text)\ngroups: {mixed: 2, router: 1}\n".utf8))
+                try Files.replace(path, with: Array("\(text)\ngroups: {mixed: 2, router: 1}\n".utf8))
                 let applied = try cluster.ask(node, ["apply", path, "--yes"])
                 #expect(applied.code == 0, "\(applied.output)")
                 #expect(
@@ -125,22 +118,17 @@ extension EndToEnd {
         }
 
         @Test
-        func `a change whose group does not start is rolled back, and the old groups keep serving`()
-            throws
-        {
+        func `a change whose group does not start is rolled back, and the old groups keep serving`() throws {
             var settings = ClusterSettings()
             settings.hasOwnStore = true
             settings.spares = 2
             try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()
                 let path = "\(cluster.nodes[0].directory)/broken.yaml"
-                let text = String(
-                    decoding: try Files.read(cluster.nodes[0].configuration), as: UTF8.self)
+                let text = String(decoding: try Files.read(cluster.nodes[0].configuration), as: UTF8.self)
                 // A misspelt argument of the engine is refused before anything changes.
-                let misspelt =
-                    "overrides:\n  roles: {decode: {arguments: {--mem-fraction-statik: 0.8}}}\n"
-                try Files.replace(
-                    path, with: Array(text.replacing("overrides:\n", with: misspelt).utf8))
+                let misspelt = "overrides:\n  roles: {decode: {arguments: {--mem-fraction-statik: 0.8}}}\n"
+                try Files.replace(path, with: Array(text.replacing("overrides:\n", with: misspelt).utf8))
                 let refused = try cluster.ask(cluster.nodes[2], ["apply", path, "--yes"])
                 #expect(refused.code == 2, "\(refused.output)")
                 #expect(refused.output.contains("--mem-fraction-static"), "\(refused.output)")
@@ -153,8 +141,7 @@ extension EndToEnd {
                 #expect(engine.output.contains("unrecognized arguments: --tp-sise"))
 
                 let broken = text.replacing(
-                    "  environment:\n",
-                    with: "  environment:\n    GLM_REHEARSAL_FAULT: \"crash-at-start\"\n")
+                    "  environment:\n", with: "  environment:\n    GLM_REHEARSAL_FAULT: \"crash-at-start\"\n")
                 try Files.replace(path, with: Array(broken.utf8))
                 let applied = try cluster.ask(cluster.nodes[2], ["apply", path])
                 #expect(applied.code == 1, "\(applied.output)")
@@ -165,8 +152,7 @@ extension EndToEnd {
                 #expect(undo.code == 0 && undo.output.contains("agreed"), "\(undo.output)")
                 let after = try cluster.status(cluster.nodes[3])
                 #expect(after.isReady && after.launches == before.launches)
-                #expect(
-                    after.notes.contains { $0.hasPrefix("revision 2 is rolled back") }, "\(after.notes)")
+                #expect(after.notes.contains { $0.hasPrefix("revision 2 is rolled back") }, "\(after.notes)")
                 let why = try cluster.ask(cluster.nodes[3], ["why", "decode-0"])
                 #expect(why.output.contains("Generation 2 ended"), "\(why.output)")
                 let log = try cluster.ask(cluster.nodes[3], ["logs", "decode-0.g2.r0"])
@@ -181,9 +167,7 @@ extension EndToEnd {
                 let before = try cluster.waitUntilReady()
                 let node = cluster.nodes[1]
                 let tooMany = try cluster.ask(node, ["scale", "prefill=3"])
-                #expect(
-                    tooMany.code == 1 && tooMany.output.contains("would not fit"),
-                    "\(tooMany.output)")
+                #expect(tooMany.code == 1 && tooMany.output.contains("would not fit"), "\(tooMany.output)")
                 #expect(try cluster.ask(node, ["scale", "prefil=2"]).code == 2)
                 #expect(try cluster.ask(node, ["scale", "prefill=1", "prefill=2"]).code == 2)
                 #expect(try cluster.ask(node, ["scale", "router=2"]).code == 0)

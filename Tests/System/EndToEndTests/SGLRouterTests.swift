@@ -8,9 +8,7 @@ import Testing
 extension EndToEnd {
     @Suite struct SGLRouterTests {
         @Test
-        func `sgl-router serves, shows its breakers and restarts only for another list of workers`()
-            throws
-        {
+        func `sgl-router serves, shows its breakers and restarts only for another list of workers`() throws {
             let directory = try TestCluster.makeDirectory()
             defer { try? Files.removeTree(directory) }
             let python = try StandInPython(in: "\(directory)/python", hasRouter: false)

@@ -58,9 +58,7 @@ extension EndToEnd {
     @Suite struct SecurityTests {
         private let settings = ClusterSettings(topology: .mixed, spares: 2)
 
-        @Test func `a stolen secret gets nothing, and a stolen key starts and writes nothing`()
-            throws
-        {
+        @Test func `a stolen secret gets nothing, and a stolen key starts and writes nothing`() throws {
             try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()
                 let (first, taken) = (cluster.nodes[0], cluster.nodes[3])
@@ -98,8 +96,7 @@ extension EndToEnd {
                 try cluster.end(first, signal: SIGKILL)
                 try cluster.start(first)
                 #expect(try cluster.waitUntilReady(on: first).launches == before.launches)
-                #expect(
-                    !cluster.loop.run(within: .milliseconds(1500)) { !intruder.connected.isEmpty })
+                #expect(!cluster.loop.run(within: .milliseconds(1500)) { !intruder.connected.isEmpty })
             }
         }
 
@@ -118,8 +115,7 @@ extension EndToEnd {
                     intruder.connected.count == 3 && intruder.heartbeat != nil
                 }
                 var (hook, path) = (published, published)
-                hook.profile.arguments.append(
-                    Argument("--forward-hoo", [#"[{"hook_factory": "os:system"}]"#]))
+                hook.profile.arguments.append(Argument("--forward-hoo", [#"[{"hook_factory": "os:system"}]"#]))
                 path.profile.environment.append(NamedValue("PYTHONPATH", "7"))
                 for (id, deployment, entry) in [
                     (RequestID(1), hook, "--forward-hoo"), (RequestID(2), path, "PYTHONPATH"),
@@ -127,10 +123,7 @@ extension EndToEnd {
                     intruder.send(.request(id, .propose(.apply(deployment, .atOnce))))
                     try cluster.wait(for: "the refusal of \(entry)") {
                         intruder.messages.contains {
-                            guard
-                                case .answer(
-                                    _, .refused(.notAllowed(.unlisted(let name, .settings, _)))) =
-                                    $0
+                            guard case .answer(_, .refused(.notAllowed(.unlisted(let name, .settings, _)))) = $0
                             else { return false }
                             return name == entry
                         }
@@ -143,9 +136,7 @@ extension EndToEnd {
         }
 
         /// Asks for a deployment with another program, and then writes into the log as a leader would.
-        private func attack(_ cluster: TestCluster, by intruder: Intruder, touching mark: String)
-            throws
-        {
+        private func attack(_ cluster: TestCluster, by intruder: Intruder, touching mark: String) throws {
             let profile = try cluster.begin(["profiles", "show", Topology.mixed.rawValue])
             #expect(try profile.exitCode() == 0)
             let deployment = Deployment(
@@ -155,9 +146,7 @@ extension EndToEnd {
             intruder.send(.request(RequestID(1), .propose(.apply(deployment, .atOnce))))
             try cluster.wait(for: "the refusal") {
                 intruder.messages.contains {
-                    guard
-                        case .answer(_, .refused(.notAllowed(.unlisted(let entry, .programs, _)))) =
-                            $0
+                    guard case .answer(_, .refused(.notAllowed(.unlisted(let entry, .programs, _)))) = $0
                     else { return false }
                     return entry.hasPrefix("sh -c touch")
                 }
@@ -166,8 +155,7 @@ extension EndToEnd {
             let term = heartbeat.term.next
             let entry = LogEntry(index: index.next, term: term, payload: .command([]))
             let append = RaftMessage.Kind.append(
-                previousIndex: index, previousTerm: heartbeat.term, entries: [entry],
-                commit: entry.index)
+                previousIndex: index, previousTerm: heartbeat.term, entries: [entry], commit: entry.index)
             intruder.send(.raft(RaftMessage(term: term, append, cluster: heartbeat.cluster)))
             try cluster.wait(for: "all agents to drop it") {
                 cluster.nodes.prefix(3).allSatisfy {
@@ -215,9 +203,7 @@ extension EndToEnd {
             }
         }
 
-        @Test func `a revoked leader is replaced, and comes back with a new key and a token`()
-            throws
-        {
+        @Test func `a revoked leader is replaced, and comes back with a new key and a token`() throws {
             try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()
                 let (first, taken) = (cluster.nodes[0], cluster.nodes[3])
@@ -230,14 +216,12 @@ extension EndToEnd {
                 try cluster.wait(for: "node-4 to know", on: taken) {
                     $0.reasons.first == "node-4 is revoked"
                 }
-                #expect(
-                    try cluster.order("add", taken, on: first).code == 1)
+                #expect(try cluster.order("add", taken, on: first).code == 1)
 
                 try cluster.end(taken, signal: SIGTERM)
                 try cluster.removeState(of: taken)
                 try Files.remove(taken.keyFile)
-                let token = try cluster.ask(
-                    first, ["members", "join-token", taken.name, "--lifetime", "1m"])
+                let token = try cluster.ask(first, ["members", "join-token", taken.name, "--lifetime", "1m"])
                 #expect(token.code == 0 && token.output.hasPrefix("glm-join-"), "\(token.output)")
                 try cluster.setSecret(of: taken, to: token.output)
                 for _ in 0..<2 {

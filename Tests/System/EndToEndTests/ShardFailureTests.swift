@@ -22,8 +22,7 @@ extension EndToEnd {
                     $0.isReady && $0.group("decode-0")?.generation == 2
                         && $0.json.elements("groups").last?["repairs"]?.number("count") == 1
                 }
-                #expect(
-                    Set(killed.pids).isDisjoint(with: after.group("decode-0")?.pids ?? []))
+                #expect(Set(killed.pids).isDisjoint(with: after.group("decode-0")?.pids ?? []))
                 #expect(after.group("prefill-0")?.generation == 1)
                 #expect(after.group("prefill-0")?.pids == before.group("prefill-0")?.pids)
                 #expect(after.router?.pids == before.router?.pids)
@@ -57,16 +56,12 @@ extension EndToEnd {
                 #expect(table.contains("node-4/1"), "\(table)")
                 #expect(told[4]["restart"] == restart)
                 let shown = try cluster.ask(cluster.nodes[2], ["status"]).output
-                #expect(
-                    shown.contains("last failure: generation 1, rank 1 on node-4 ended"),
-                    "\(shown)")
+                #expect(shown.contains("last failure: generation 1, rank 1 on node-4 ended"), "\(shown)")
             }
         }
 
         @Test
-        func `a killed scheduler restarts its group even though all main processes still run`()
-            throws
-        {
+        func `a killed scheduler restarts its group even though all main processes still run`() throws {
             try TestCluster.run { cluster in
                 let before = try cluster.waitUntilReady()
                 let known = "\(cluster.nodes[3].directory)/shards/decode-0.g1.r1/schedulers.json"
@@ -75,8 +70,7 @@ extension EndToEnd {
                     return file?.elements("schedulers").count == 16
                 }
                 let main = try #require(before.group("decode-0")?.pids[1])
-                let schedulers = ProcessTable().descendants(of: main)
-                    .filter { $0.title.hasPrefix("sglang::scheduler") }
+                let schedulers = ProcessTable().descendants(of: main).filter { $0.title.hasPrefix("sglang::scheduler") }
                 #expect(schedulers.count == 16)
                 let victim = try #require(schedulers.first { $0.title.contains("_TP19_") })
                 victim.identity.send(signal: SIGKILL)
@@ -93,9 +87,7 @@ extension EndToEnd {
             }
         }
 
-        @Test func `a group whose shard never starts is given up until an operator restarts it`()
-            throws
-        {
+        @Test func `a group whose shard never starts is given up until an operator restarts it`() throws {
             var settings = ClusterSettings()
             settings.timing = ["backoff_initial": "1s"]
             let start = { (cluster: TestCluster) in
@@ -122,8 +114,7 @@ extension EndToEnd {
                 try cluster.end(cluster.nodes[3], signal: 15)
                 try cluster.start(cluster.nodes[3])
                 try cluster.wait(for: "node-4") { $0.members["node-4"] == "alive" }
-                // The agent of this node may have led. Then orders are refused until a new leader
-                // is elected.
+                // The agent of this node may have led. Then orders are refused until a new leader is elected.
                 try cluster.wait(for: "the restart to be agreed on") {
                     try cluster.ask(cluster.nodes[0], ["restart", "decode-0"]).code == 0
                 }
@@ -150,8 +141,7 @@ extension EndToEnd {
                 let ended = try cluster.events(cluster.nodes[0])
                     .first { $0.text("kind") == "ended" && $0.text("group") == "decode-0" }
                 let text = ended?.text("text") ?? ""
-                #expect(
-                    text.contains("rank 1 on node-4 is stuck while loading: weights"), "\(text)")
+                #expect(text.contains("rank 1 on node-4 is stuck while loading: weights"), "\(text)")
                 #expect(text.contains("load_stall"))
             }
         }

@@ -19,8 +19,8 @@ extension EndToEnd {
                 #expect(after.group("prefill-0") == before.group("prefill-0"))
                 #expect(after.notes.contains { $0.contains("was removed or replaced") })
 
-                // An empty directory replaces each of them. The cluster's state and the running
-                // engines must survive, even if the agent then restarts.
+                // An empty directory replaces each of them. The cluster's state and the running engines must survive,
+                // even if the agent then restarts.
                 for part in ["consensus", "shards"] {
                     let path = "\(last.directory)/\(part)"
                     #expect(rename(path, "\(path).old") == 0)
@@ -43,8 +43,7 @@ extension EndToEnd {
                     Files.exists(first.socket)
                 }
                 let log = try cluster.ask(first, ["logs", "prefill-0/0"])
-                #expect(
-                    log.code == 0 || log.output.contains("its log was removed"), "\(log.output)")
+                #expect(log.code == 0 || log.output.contains("its log was removed"), "\(log.output)")
                 let drain = try cluster.ask(first, ["drain", last.name, "--yes"])
                 #expect(drain.code == 0, "\(drain.output)")
                 let stop = try cluster.ask(first, ["stop", "--yes"])

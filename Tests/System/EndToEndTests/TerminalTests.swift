@@ -7,16 +7,13 @@ import Testing
 extension EndToEnd {
     @Suite struct TerminalTests {
         @Test
-        func `the watched status fits the terminal, scrolls, and adapts when its size changes`()
-            throws
-        {
+        func `the watched status fits the terminal, scrolls, and adapts when its size changes`() throws {
             try TestCluster.run { cluster in
                 let ready = try cluster.waitUntilReady()
                 let urls = ["prefill-0", "decode-0"].compactMap { ready.group($0)?.url }
                 let socket = cluster.nodes[1].socket
                 let terminal = Terminal(
-                    columns: 80, rows: 24,
-                    running: "\(Command.program) status --watch --socket \(socket)")
+                    columns: 80, rows: 24, running: "\(Command.program) status --watch --socket \(socket)")
                 defer { terminal.close() }
                 let small = terminal.screen {
                     $0.contains("more lines: scroll with the arrow keys")
@@ -60,14 +57,12 @@ extension EndToEnd {
 
     @Suite struct RehearsalKeyTests {
         @Test func `a key takes a node away, the spare serves, and the key brings the node back`() {
-            let terminal = Terminal(
-                columns: 200, rows: 70, running: "\(Command.program) rehearse --spares 1")
+            let terminal = Terminal(columns: 200, rows: 70, running: "\(Command.program) rehearse --spares 1")
             defer { terminal.close() }
             _ = terminal.screen { $0.contains("Press x to take node-4 away") }
             terminal.press("x")
             _ = terminal.screen {
-                $0.contains("node-4 is away") && $0.contains(/serving +yes/)
-                    && $0.contains(/1  node-5  ready/)
+                $0.contains("node-4 is away") && $0.contains(/serving +yes/) && $0.contains(/1  node-5  ready/)
             }
             terminal.press("x")
             _ = terminal.screen {
@@ -91,8 +86,8 @@ private struct Terminal {
         tmux("resize-window -x \(columns) -y \(rows)")
     }
 
-    /// The screen as soon as it meets the condition, or after the timeout. Lines that the terminal had to wrap
-    /// are joined again.
+    /// The screen as soon as it meets the condition, or after the timeout. Lines that the terminal had to wrap are
+    /// joined again.
     func screen(when isWanted: (String) -> Bool) -> String {
         for _ in 0..<Int(timeout / .milliseconds(100)) {
             let text = tmux("capture-pane -p -J")

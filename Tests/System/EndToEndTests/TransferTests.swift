@@ -8,16 +8,12 @@ extension EndToEnd {
     @Suite struct TransferTests {
         /// Kills rank 0 of a group, and waits until the groups have these generations and answer a request.
         @discardableResult
-        private func kill(_ group: String, of cluster: TestCluster, prefill: Int, decode: Int)
-            throws -> Status
-        {
+        private func kill(_ group: String, of cluster: TestCluster, prefill: Int, decode: Int) throws -> Status {
             let before = try cluster.wait(for: "the processes") {
                 $0.isReady
             }
             try cluster.kill(before.group(group)?.pids[0])
-            let after = try cluster.wait(
-                for: "generations \(prefill) and \(decode)"
-            ) {
+            let after = try cluster.wait(for: "generations \(prefill) and \(decode)") {
                 $0.isReady && $0.groups.map(\.generation) == [prefill, decode]
             }
             let known = try KnownAnswers(cluster, on: cluster.nodes[0])
@@ -32,9 +28,7 @@ extension EndToEnd {
                 }
         }
 
-        @Test func `each group restarts alone, until prefill would meet its 65th decode rank`()
-            throws
-        {
+        @Test func `each group restarts alone, until prefill would meet its 65th decode rank`() throws {
             try TestCluster.run { cluster in
                 try kill("prefill-0", of: cluster, prefill: 2, decode: 1)
                 try kill("decode-0", of: cluster, prefill: 2, decode: 2)
@@ -56,8 +50,7 @@ extension EndToEnd {
             var settings = ClusterSettings()
             settings.environment["GLM_REHEARSAL_FAULT"] = "stale-partners"
             try TestCluster.run(settings) { cluster in
-                try cluster.checkAnswers(
-                    cluster.waitUntilReady(), KnownAnswers(cluster, on: cluster.nodes[0]))
+                try cluster.checkAnswers(cluster.waitUntilReady(), KnownAnswers(cluster, on: cluster.nodes[0]))
                 try kill("prefill-0", of: cluster, prefill: 4, decode: 2)
                 try kill("prefill-0", of: cluster, prefill: 7, decode: 3)
                 let reasons = try endings(of: "decode-0", cluster)
@@ -74,11 +67,8 @@ extension EndToEnd {
                 cluster in
                 let before = try cluster.waitUntilReady()
                 try cluster.lose(cluster.node(before.group("prefill-0")?.ranks[0].node))
-                let after = try cluster.wait(
-                    for: "four groups with a new store"
-                ) {
-                    $0.groups.count { $0.state == "ready" && $0.generation == 2 } == 4
-                        && $0.router?.state == "ready"
+                let after = try cluster.wait(for: "four groups with a new store") {
+                    $0.groups.count { $0.state == "ready" && $0.generation == 2 } == 4 && $0.router?.state == "ready"
                 }
                 let known = try KnownAnswers(cluster, on: cluster.nodes[1], without: ["prefill-0"])
                 try cluster.wait(for: "an answer") { known.all.contains(cluster.complete(after)) }
@@ -86,15 +76,12 @@ extension EndToEnd {
         }
 
         @Test
-        func `if the group with a shared store fails, the groups that use it restart too`()
-            throws
-        {
+        func `if the group with a shared store fails, the groups that use it restart too`() throws {
             try TestCluster.run(ClusterSettings(memfabric: "1.0.8")) { cluster in
                 let before = try cluster.waitUntilReady()
                 try cluster.kill(before.group("prefill-0")?.pids[1])
                 let after = try cluster.wait(for: "both groups ready again") {
-                    $0.isReady && $0.group("prefill-0")?.generation == 2
-                        && $0.group("decode-0")?.generation == 2
+                    $0.isReady && $0.group("prefill-0")?.generation == 2 && $0.group("decode-0")?.generation == 2
                 }
                 #expect(after.router?.pids == before.router?.pids)
                 let events = try cluster.events(cluster.nodes[0])
@@ -115,9 +102,7 @@ extension EndToEnd {
         }
 
         @Test
-        func `a separate transfer store survives engine failures, but its failure restarts all`()
-            throws
-        {
+        func `a separate transfer store survives engine failures, but its failure restarts all`() throws {
             var settings = ClusterSettings()
             settings.hasOwnStore = true
             try TestCluster.run(settings) { cluster in
@@ -147,9 +132,7 @@ extension EndToEnd {
         }
 
         @Test
-        func `the status warns of an SGLang that is too old, and of a MemFabric that differs`()
-            throws
-        {
+        func `the status warns of an SGLang that is too old, and of a MemFabric that differs`() throws {
             let directory = try TestCluster.makeDirectory()
             defer { try? Files.removeTree(directory) }
             let python = try StandInPython(in: "\(directory)/python")

@@ -1,5 +1,4 @@
-// While some agents are down, the other nodes lose their disks, form a new cluster and launch the
-// same group.
+// While some agents are down, the other nodes lose their disks, form a new cluster and launch the same group.
 
 import Base
 import Glibc
@@ -8,9 +7,7 @@ import Testing
 
 extension EndToEnd {
     @Suite struct TwoClustersTests {
-        @Test func `an engine that an earlier cluster launched serves until an operator ends it`()
-            throws
-        {
+        @Test func `an engine that an earlier cluster launched serves until an operator ends it`() throws {
             var settings = ClusterSettings(topology: .mixed)
             settings.spares = 3
             settings.timing = ["plan_grace": "1s"]
@@ -51,9 +48,7 @@ extension EndToEnd {
             }
         }
 
-        @Test func `a node that an operator recovered alone stays alone, and no engine ends`()
-            throws
-        {
+        @Test func `a node that an operator recovered alone stays alone, and no engine ends`() throws {
             var settings = ClusterSettings(topology: .mixed)
             settings.spares = 1
             try TestCluster.run(settings) { cluster in
@@ -70,7 +65,8 @@ extension EndToEnd {
                 try cluster.wait(for: "node-2 to be told", on: cluster.nodes[1]) {
                     $0.reasons.contains { $0.contains("was removed from the cluster") }
                 }
-                // Together the two are a majority of the old cluster. They may elect a leader, and believe only that one.
+                // Together the two are a majority of the old cluster. They may elect a leader, and believe only that
+                // one.
                 try cluster.start(cluster.nodes[2])
                 // Longer than a node without such an order stays separate from a larger cluster.
                 cluster.pause(.seconds(7))

@@ -8,8 +8,7 @@ import Testing
 
 extension EndToEnd {
     @Suite struct WeightsTests {
-        @Test func `missing new weights end no group, and missing old ones block no start`() throws
-        {
+        @Test func `missing new weights end no group, and missing old ones block no start`() throws {
             let hosts = try (1...2).map { try PretendNode(["server": "\($0)"]) }
             let directory = try TestCluster.makeDirectory()
             defer { try? Files.removeTree(directory) }

@@ -21,8 +21,7 @@ extension FuzzTarget {
         name: "frames",
         decoders: [
             FuzzedDecoder(
-                name: "stream", seeds: { try Repository.vectors("frame").map(Frame.encode) },
-                read: readStream),
+                name: "stream", seeds: { try Repository.vectors("frame").map(Frame.encode) }, read: readStream),
             FuzzedDecoder(
                 name: "messages", seeds: { try Step.seeds().map(\.encoded) },
                 read: { try Step.run([Step](decoding: $0)) }),
@@ -39,8 +38,7 @@ private func readStream(_ bytes: [UInt8]) throws {
         while let frame = try decoder.next() {
             _ = try? Hello(decoding: frame)
             let message = try WireMessage(frame: frame)
-            invariant(
-                (try? WireMessage(frame: message.frame)) != nil, "a message cannot be passed on")
+            invariant((try? WireMessage(frame: message.frame)) != nil, "a message cannot be passed on")
         }
     }
 }
@@ -103,8 +101,7 @@ struct Step: CBORRecord {
         let message: RaftMessage.Kind
         if kind == .snapshot {
             message = .installSnapshot(
-                Snapshot(
-                    index: index, term: raft.term, state: value, participants: raft.participants))
+                Snapshot(index: index, term: raft.term, state: value, participants: raft.participants))
         } else {
             let version = receiver.agreed.replica.store.version
             let payload: LogEntry.Payload =
@@ -113,9 +110,7 @@ struct Step: CBORRecord {
                 : .init(decoding: value)
             let entry = LogEntry(index: index, term: raft.term, payload: payload)
             message = .append(
-                previousIndex: raft.lastIndex, previousTerm: raft.logSummary.lastTerm,
-                entries: [entry],
-                commit: index)
+                previousIndex: raft.lastIndex, previousTerm: raft.logSummary.lastTerm, entries: [entry], commit: index)
         }
         return RaftMessage(term: raft.term, message, cluster: raft.participants.cluster)
     }
@@ -123,8 +118,7 @@ struct Step: CBORRecord {
 
 extension Step {
     init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(
-            kind: fields.next(), node: fields.next(), other: fields.next(), value: fields.bytes())
+        try self.init(kind: fields.next(), node: fields.next(), other: fields.next(), value: fields.bytes())
     }
 
     /// Commits a change of the state in which the cluster begins.
@@ -145,8 +139,7 @@ extension Step {
             var frame = frame
             if case .raft(let message) = try WireMessage(frame: frame) {
                 let current = RaftMessage(
-                    term: raft.term, message.kind, stamp: message.stamp,
-                    cluster: raft.participants.cluster)
+                    term: raft.term, message.kind, stamp: message.stamp, cluster: raft.participants.cluster)
                 frame = WireMessage.raft(current).frame
             }
             return [
@@ -166,11 +159,9 @@ extension Step {
         changes += try (Repository.vectors("store") + [store.encoded]).map {
             Step(kind: .snapshot, value: $0)
         }
-        changes.append(
-            Step(kind: .entry, value: LogEntry.Payload.participants(raft.participants).encoded))
+        changes.append(Step(kind: .entry, value: LogEntry.Payload.participants(raft.participants).encoded))
         changes += try state.current.map { old in
-            let crash = RankProblem(
-                RankPlace(.master, on: old.nodes[0]), .exited, .exited(.code(1)))
+            let crash = RankProblem(RankPlace(.master, on: old.nodes[0]), .exited, .exited(.code(1)))
             return try agreed { state, stamp in
                 state.end(old.id, EndCause(.rankFailed(crash)), stamp)
                 state.launch(old.assignment, stamp)

@@ -1,6 +1,7 @@
 // The table of everything that reads foreign bytes. `FuzzTests` and libFuzzer both use it.
 //
-// An input is the name of a decoder, a line feed, and the bytes for that decoder. So one file is enough to repeat a fault.
+// An input is the name of a decoder, a line feed, and the bytes for that decoder. So one file is enough to repeat a
+// fault.
 
 import Base
 import EventLoop

@@ -30,10 +30,7 @@ extension FuzzTarget {
                         + "Expect: 100-continue\r\n\r\n2\r\n{}\r\n0\r\n\r\n"
                     return [request("GET /healthz") + request("HEAD /"), Array(chunked.utf8)]
                 }, read: serve),
-            FuzzedDecoder(
-                "credentials",
-                texts: { ["Basic YW55OnRva2Vu\nnode-1:7601", "Bearer a\n[::1]:7601"] }
-            ) {
+            FuzzedDecoder("credentials", texts: { ["Basic YW55OnRva2Vu\nnode-1:7601", "Bearer a\n[::1]:7601"] }) {
                 let lines = $0.split(separator: "\n").map(String.init)
                 let headers: HTTPHeaders = [
                     "Authorization": lines.first ?? "", "Host": lines.last ?? "",
@@ -53,10 +50,7 @@ extension FuzzTarget {
                 progress.read(signs, at: .zero)
                 _ = progress.stillLimit(chunkTokens: 8192)
             },
-            FuzzedDecoder(
-                "workers",
-                texts: { [#"{"workers":[{"id":"1","url":"http://a:1"}]}"#, validMetrics] }
-            ) {
+            FuzzedDecoder("workers", texts: { [#"{"workers":[{"id":"1","url":"http://a:1"}]}"#, validMetrics] }) {
                 let response = HTTPResponse.text($0)
                 var router = RouterMachine(at: .zero)
                 _ = router.answered(RouterClient.answer(.success(response), to: .list), at: .zero)
@@ -104,8 +98,7 @@ private func serve(_ bytes: [UInt8]) throws {
     let loop = try Loop()
     let agent = SimulatedAgent()
     let path = "/tmp/glm-fuzz-\(getpid()).sock"
-    let server = try ControlServer(
-        loop, listen: .unix(path: path, mode: 0o600), source: agent, access: AccessPolicy())
+    let server = try ControlServer(loop, listen: .unix(path: path, mode: 0o600), source: agent, access: AccessPolicy())
     var (isAnswered, isClosed, turns) = (false, false, 0)
     let client = try StreamConnection.connect(loop, to: .unix(path), within: .seconds(60)) {
         if case .received = $0 { isAnswered = true }
@@ -136,8 +129,7 @@ private final class SimulatedAgent: ControlSource {
         machine.appliedIndex == (try? ServingCluster.start.machine(1))?.appliedIndex
     }
     func status(for role: AccessRole) -> ClusterStatus {
-        machine.status(
-            at: cluster.simulation.now, wall: machine.wall, withEngineText: role.seesEngineText)
+        machine.status(at: cluster.simulation.now, wall: machine.wall, withEngineText: role.seesEngineText)
     }
     var state: ReplicatedState { machine.state }
     var planNotes: [String] { machine.planNotes }
@@ -149,23 +141,19 @@ private final class SimulatedAgent: ControlSource {
     let distrust: [String] = []
     let webhooks: [WebhookStatus] = []
 
-    func operate(
-        _ request: OperatorRequest, by name: String?, completion: @escaping (PeerAnswer) -> Void
-    ) {
+    func operate(_ request: OperatorRequest, by name: String?, completion: @escaping (PeerAnswer) -> Void) {
         let id = cluster.simulation.ask(index, request)
         for _ in 0..<10 where cluster.simulation.answers[id] == nil {
             cluster.pass(.milliseconds(100))
         }
-        completion(
-            cluster.simulation.answers[id] ?? .refused(.noMajority(missing: [], isOrder: true)))
+        completion(cluster.simulation.answers[id] ?? .refused(.noMajority(missing: [], isOrder: true)))
     }
 
     func clockAhead(of node: NodeID) -> Duration? { machine.clockAhead(of: node, at: machine.now) }
     func testWebhooks(completion: @escaping ([WebhookStatus]) -> Void) { completion([]) }
 
     func diagnose(
-        _ options: DoctorOptions, onProgress: @escaping (String) -> Void,
-        completion: @escaping (DoctorReport) -> Void
+        _ options: DoctorOptions, onProgress: @escaping (String) -> Void, completion: @escaping (DoctorReport) -> Void
     ) { completion(DoctorReport(of: ClusterExamination(nodes: []))) }
 }
 

@@ -33,14 +33,11 @@ public func readInput(_ start: UnsafePointer<UInt8>?, _ count: Int) -> Int32 {
 
 /// The mutator of libFuzzer. It is looked up by name, because the ordinary tests are linked without it.
 private let mutateBytes = unsafeBitCast(
-    dlsym(nil, "LLVMFuzzerMutate"),
-    to: (@convention(c) (UnsafeMutablePointer<UInt8>, Int, Int) -> Int).self)
+    dlsym(nil, "LLVMFuzzerMutate"), to: (@convention(c) (UnsafeMutablePointer<UInt8>, Int, Int) -> Int).self)
 
 /// Keeps the name of the decoder. One third of the changes are those of libFuzzer.
 @_cdecl("LLVMFuzzerCustomMutator")
-public func mutateInput(
-    _ start: UnsafeMutablePointer<UInt8>, _ count: Int, _ capacity: Int, _ seed: UInt32
-) -> Int {
+public func mutateInput(_ start: UnsafeMutablePointer<UInt8>, _ count: Int, _ capacity: Int, _ seed: UInt32) -> Int {
     let input = Array(UnsafeBufferPointer(start: start, count: count))
     guard let (decoder, bytes) = FuzzedDecoder.of(input: input) else { return count }
     let header = count - bytes.count

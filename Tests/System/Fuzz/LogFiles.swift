@@ -24,16 +24,11 @@ extension FuzzTarget {
     static let logFiles = FuzzTarget(
         name: "log-files",
         decoders: [
-            FuzzedDecoder(
-                name: "write-ahead-log", seeds: { try validRecords().map(logFile) },
-                read: startFromLog),
+            FuzzedDecoder(name: "write-ahead-log", seeds: { try validRecords().map(logFile) }, read: startFromLog),
             FuzzedDecoder(
                 name: "log-records", seeds: { try validRecords().map(\.encoded) },
                 read: { try startFromLog(logFile([WriteAheadLogRecord](decoding: $0))) }),
-            FuzzedDecoder(
-                "identity",
-                texts: { [#"{"format":2,"node":"a","cluster":"c","id":"1f","machine":"2"}"#] }
-            ) {
+            FuzzedDecoder("identity", texts: { [#"{"format":2,"node":"a","cluster":"c","id":"1f","machine":"2"}"#] }) {
                 let file = try JSONValue(parsing: $0).sealed.pretty
                 _ = try StateIdentity(file: Array(file.utf8), path: "identity").on(1).disk
             },
@@ -43,8 +38,7 @@ extension FuzzTarget {
         ])
 
     static let engineLogs = FuzzTarget(
-        name: "engine-logs",
-        decoders: [FuzzedDecoder(name: "engine-log", seeds: validEngineLogs, read: readEngineLog)])
+        name: "engine-logs", decoders: [FuzzedDecoder(name: "engine-log", seeds: validEngineLogs, read: readEngineLog)])
 }
 
 /// The log of a node: with a snapshot and a later write, and from the beginning.
@@ -64,14 +58,12 @@ private func validRecords() throws -> [[WriteAheadLogRecord]] {
     let later = PersistRequest(token: token, truncateFrom: next.index, entries: [next])
     return [
         PersistRequest(token: token, snapshot: snapshot, hardState: disk.hardState),
-        PersistRequest(
-            token: token, snapshot: disk.snapshot, entries: disk.entries, hardState: disk.hardState),
+        PersistRequest(token: token, snapshot: disk.snapshot, entries: disk.entries, hardState: disk.hardState),
     ].map { [WriteAheadLogRecord($0), WriteAheadLogRecord(later)] }
 }
 
 func logFile(_ records: [WriteAheadLogRecord]) -> [UInt8] {
-    WriteAheadLog.magic
-        + records.enumerated().flatMap { WriteAheadLog.frame($1.request, sequence: UInt32($0)) }
+    WriteAheadLog.magic + records.enumerated().flatMap { WriteAheadLog.frame($1.request, sequence: UInt32($0)) }
 }
 
 func startFromLog(_ bytes: [UInt8]) throws {
@@ -94,8 +86,7 @@ struct ShimFiles: Codable {
         let machine = try ServingCluster.start.machine(1)
         let process = ProcessIdentity(processID: 77, startTicks: 5, boot: "boot")
         let status = ShimStatus(
-            phase: .ended, engine: process, exit: .code(137), endedAt: EndTime(machine.wall),
-            since: machine.wall)
+            phase: .ended, engine: process, exit: .code(137), endedAt: EndTime(machine.wall), since: machine.wall)
         return machine.hostPlan().shards.map(\.spec).map { spec in
             let launch = ShardLaunch(
                 shard: ShardID(group: spec.group, generation: Generation(1), rank: spec.rank),
@@ -144,20 +135,16 @@ private func validEngineLogs() -> [[UInt8]] {
 
 /// Reads the log as an agent does while the engine runs, and as `explain` and `logs` do.
 private func readEngineLog(_ bytes: [UInt8]) {
-    var reader = EngineLogReader(
-        shape: EngineShape(tensorParallel: 16, pipelineParallel: 2, nodes: 2))
+    var reader = EngineLogReader(shape: EngineShape(tensorParallel: 16, pipelineParallel: 2, nodes: 2))
     let seen = TimeSpan(earliest: 1_795_547_000_000_000, latest: 1_795_548_000_000_000)
     reader.read(Array(bytes.prefix(bytes.count / 2)), within: seen)
     reader.read(Array(bytes.dropFirst(bytes.count / 2)) + [10], within: seen, zone: 3600)
     invariant(reader.findings.count <= Recogniser.limit, "the findings grow")
-    invariant(
-        (try? [LogFinding](decoding: reader.findings.encoded)) != nil, "the findings cannot be sent"
-    )
+    invariant((try? [LogFinding](decoding: reader.findings.encoded)) != nil, "the findings cannot be sent")
     _ = reader.progress?.text
     _ = LogExplanation([("a", bytes), ("b", bytes.suffix(200))]).first.map {
         ClusterStatus.Diagnosis($0)
     }
     var ranks = [FollowedRank(name: "a", shard: nil, next: 0)]
-    _ = ranks.merge(
-        [String(decoding: bytes, as: UTF8.self)], since: WallTime(millisecondsSinceEpoch: 0))
+    _ = ranks.merge([String(decoding: bytes, as: UTF8.self)], since: WallTime(millisecondsSinceEpoch: 0))
 }

@@ -1,5 +1,5 @@
-// Changes an input so that it is probably still well-formed. Random bytes seldom pass a decoder, and most faults are
-// in the code behind it.
+// Changes an input so that it is probably still well-formed. Random bytes seldom pass a decoder, and most faults are in
+// the code behind it.
 
 import Base
 import CBOR
@@ -48,8 +48,7 @@ struct Mutator {
         case 2: lines[line] = lines[line].prefix(number(below: lines[line].count))
         case 3:
             let piece = Array(text[place...].prefix(1 + number(below: 12)))
-            text.insert(
-                contentsOf: repeatElement(piece, count: one(of: [1, 2, 70])).joined(), at: place)
+            text.insert(contentsOf: repeatElement(piece, count: one(of: [1, 2, 70])).joined(), at: place)
             return text
         case let kind:
             // Replaces the next number, or the next word.

@@ -30,19 +30,13 @@ extension FuzzTarget {
             ) {
                 let survey = try NodeSurvey($0, of: "a")
                 for word in [survey[.address], survey[.port], survey[.user]] where !word.isEmpty {
-                    precondition(
-                        shellQuoted(word) == word && !word.hasPrefix("-"),
-                        "\(word) would be an option of ssh")
+                    precondition(shellQuoted(word) == word && !word.hasPrefix("-"), "\(word) would be an option of ssh")
                 }
             },
-            FuzzedDecoder(
-                "weights-list", texts: { [#"[{"name":"sub/a.bin","bytes":5,"fingerprint":"ab"}]"#] }
-            ) {
+            FuzzedDecoder("weights-list", texts: { [#"[{"name":"sub/a.bin","bytes":5,"fingerprint":"ab"}]"#] }) {
                 for file in try WeightsAnswers.files($0, of: "a") {
                     let parts = file.name.utf8.split(separator: UInt8(ascii: "/"))
-                    precondition(
-                        !parts.contains { $0.elementsEqual("..".utf8) },
-                        "\(file.name) leaves its directory")
+                    precondition(!parts.contains { $0.elementsEqual("..".utf8) }, "\(file.name) leaves its directory")
                 }
             },
             FuzzedDecoder(
@@ -68,8 +62,7 @@ extension FuzzTarget {
             NodeFacts($0, address: "", survey, files: [defaultConfiguration: NodeFile($1.utf8)])
         }
         let file = try ClusterFile(
-            shared: SharedConfiguration(text: own),
-            whole: AgentConfiguration(text: configuration, profile: []))
+            shared: SharedConfiguration(text: own), whole: AgentConfiguration(text: configuration, profile: []))
         let plan = try FleetPlan(file, FleetFacts(nodes: nodes), newSecret: NodeFile([]))
         let expected = try own.forNodes(allowing: []).lines.text
         precondition(plan.changes.last?.files[defaultConfiguration]?.text == expected)

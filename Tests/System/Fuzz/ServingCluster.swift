@@ -20,8 +20,7 @@ struct ServingCluster {
 
     private init() throws {
         var configuration = try SimulationConfiguration.scenario(
-            seed: 1, profileName: "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms", nodeCount: 4,
-            asPublished: true)
+            seed: 1, profileName: "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms", nodeCount: 4, asPublished: true)
         configuration.newcomerCount = 0
         configuration.logLimit = 32
         var simulation = ClusterSimulation(configuration)

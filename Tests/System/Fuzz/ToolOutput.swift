@@ -12,9 +12,7 @@ extension FuzzTarget {
     static let toolOutput = FuzzTarget(
         name: "tool-output",
         decoders: ToolOutput.questions.map { question in
-            FuzzedDecoder(
-                question.word, texts: { try Repository.fixtures(question.files, "error") }
-            ) { text in
+            FuzzedDecoder(question.word, texts: { try Repository.fixtures(question.files, "error") }) { text in
                 var answers = try DoctorAnswers()
                 answers.facts = try ToolOutput.examination(answering: question.word, with: text)
                 _ = answers.facts.inventory.digest.metadata
@@ -61,13 +59,11 @@ struct ToolOutput: ToolQuestions {
         if word == "-m" { tool.answers.insert(("info", tool.tableOfA2), at: questions.count - 1) }
         tool.answers = tool.answers.map { $0.word == word ? (word, text) : $0 }
         var inventory = NodeInventory()
-        InventoryCollection(npu: tool, fabric: tool, InventoryRequest(), Join())
-            .complete(&inventory)
+        InventoryCollection(npu: tool, fabric: tool, InventoryRequest(), Join()).complete(&inventory)
         inventory.deviceFiles = (0..<16).map { DieID($0) }
         inventory.pciFunctions = .known([PCIFunctions(device: "d803", count: 16)])
         let files = ["a", "b"].map { WeightsDigest.File(name: $0, bytes: 9, fingerprint: $0) }
-        inventory.weights = .known(
-            WeightsDigest(path: "/w", files: files, configurationHash: .known("0")))
+        inventory.weights = .known(WeightsDigest(path: "/w", files: files, configurationHash: .known("0")))
         var found = NodeExamination(inventory: inventory, environment: [])
         found.idle.learn(from: inventory.dies.value ?? [], held: [])
         return found

@@ -121,26 +121,22 @@ private func repeated(_ text: String, _ count: Int) -> String {
 
     @Test func `a profile that lacks the roles of the plan ends no agent`() throws {
         let profile = try ProfileCatalog.profile(named: "glm-5.1-w4a8-16p-in3k5-out1k5-50ms")
-        let mixed = Deployment(
-            profile: profile, modelPath: "/w", engine: .sglang)
+        let mixed = Deployment(profile: profile, modelPath: "/w", engine: .sglang)
         try Step.run([.agreed { $0.apply(.apply(mixed, .atOnce), $1) }])
     }
 
     @Test func `a finding about the largest die ends no agent`() throws {
         let finding = GateFinding(.unknown, .dies, node: nil, dies: [DieID(.max)], evidence: "")
-        let group = GroupSummary(
-            group: GroupName("decode-0"), condition: .ready, gate: [finding])
+        let group = GroupSummary(group: GroupName("decode-0"), condition: .ready, gate: [finding])
         let view = WireMessage.view(LeaderView(groups: [group], reports: [], voters: 4))
         try Step.run([Step(kind: .frame, node: 1, value: view.frame)])
     }
 
     @Test(arguments: [7, UInt64(Int64.max)])
-    func `a reported generation is taken over only if it has successors`(generation: UInt64) throws
-    {
+    func `a reported generation is taken over only if it has successors`(generation: UInt64) throws {
         var cluster = ServingCluster.start
         let sender = try cluster.machine(1)
-        let shard = ShardID(
-            group: GroupName("g"), generation: Generation(generation), rank: .master)
+        let shard = ShardID(group: GroupName("g"), generation: Generation(generation), rank: .master)
         let report = NodeReport(
             node: sender.configuration.local, applied: sender.appliedIndex,
             shards: [ShardReport(shard: shard, state: .stopped, processID: nil, since: sender.wall)]
@@ -157,8 +153,7 @@ private func repeated(_ text: String, _ count: Int) -> String {
 
     @Test func `a report is read only up to its limits`() throws {
         let report = NodeReport(
-            node: NodeID("a"), applied: .zero, shards: [],
-            notes: (0..<5000).map { .missingScript(path: "\($0)") })
+            node: NodeID("a"), applied: .zero, shards: [], notes: (0..<5000).map { .missingScript(path: "\($0)") })
         #expect(try NodeReport(decoding: report.encoded).notes.count == 256)
     }
 
@@ -174,8 +169,7 @@ private func repeated(_ text: String, _ count: Int) -> String {
             LogEntry(index: LogIndex(UInt64($0 + 1)), term: Term($1), payload: .leadership)
         }
         let request = PersistRequest(
-            token: PersistToken(0), entries: entries,
-            hardState: HardState(term: Term(5), votedFor: nil))
+            token: PersistToken(0), entries: entries, hardState: HardState(term: Term(5), votedFor: nil))
         #expect(throws: StorageError.self) {
             try startFromLog(logFile([WriteAheadLogRecord(request)]))
         }
@@ -195,10 +189,8 @@ private func repeated(_ text: String, _ count: Int) -> String {
     @Test func `a drill freezes the asked agent itself for at most a minute`() throws {
         var machine = try ServingCluster.start.machine(1)
         var actions: [NodeAction] = []
-        let drill = OperatorRequest.examine(
-            machine.configuration.local, .inject(.freezeAgent(seconds: 1 << 40)))
-        machine.step(
-            .operate(RequestID(1), drill), at: machine.now, wall: machine.wall, into: &actions)
+        let drill = OperatorRequest.examine(machine.configuration.local, .inject(.freezeAgent(seconds: 1 << 40)))
+        machine.step(.operate(RequestID(1), drill), at: machine.now, wall: machine.wall, into: &actions)
         let questions = actions.compactMap {
             if case .examine(_, let question) = $0 { question } else { nil }
         }
@@ -240,8 +232,7 @@ private func repeated(_ text: String, _ count: Int) -> String {
     }
 
     @Test func `an empty path in the file of the agent is an error`() {
-        let text =
-            "cluster: c\nnodes: [10.0.0.1]\nsecret_file: s\nprofile_file: \"\"\nmodel_path: /w"
+        let text = "cluster: c\nnodes: [10.0.0.1]\nsecret_file: s\nprofile_file: \"\"\nmodel_path: /w"
         let error = #expect(throws: ConfigurationError.self) { try read("agent.yaml", text) }
         #expect(error?.description.contains("profile_file: expected a path") == true)
     }

@@ -60,7 +60,8 @@ def seed(page, number):
     lines = page.read_text().splitlines()
     heading = [before for before, line in zip(lines, lines[1:]) if line.startswith("Model:")][number - 1]
     names = run("profiles", "--names").stdout.split()[:9]
-    name = next(name for name in names if re.search(f"heading: \"?{heading}\"?\n", run("profiles", "show", name).stdout))
+    name = next(name for name in names
+                if re.search(f"heading: \"?{heading}\"?\n", run("profiles", "show", name).stdout))
     addresses = [f"192.0.2.{node}" for node in range(1, 7)]
     profile, announced = imported(page, "--deployment", number)
     return differences(rendered([name], addresses, "/m"), rendered(profile, addresses, "/m"), announced)
@@ -85,7 +86,8 @@ def recipe(record):
 with tempfile.TemporaryDirectory() as work:
     cases = [(f"deployment {number} of the seed", seed, page, number)
              for page in (DIRECTORY / "seed").iterdir() for number in range(1, 10)]
-    cases += [(record["heading"], recipe, record) for record in map(json.loads, open(DIRECTORY / "recipes/recipes.jsonl"))]
+    cases += [(record["heading"], recipe, record)
+              for record in map(json.loads, open(DIRECTORY / "recipes/recipes.jsonl"))]
     wrong = 0
     for title, check, *arguments in cases:
         try:

@@ -1,4 +1,5 @@
-"""The life of a cluster with one file, from a machine that is no node, under a streaming client. `Tests/run apply` runs these tests."""
+"""The life of a cluster with one file, from a machine that is no node, under a streaming client. `Tests/run apply` runs
+these tests."""
 
 import contextlib
 import json
@@ -22,7 +23,8 @@ class Cluster(NodesTest):
     on_loopback = False
 
     def init(self, *options):
-        self.glm("init", "node-1", "node-2", "node-3", "node-4", "--engine", "rehearsal", "--model", "/data/m", *options)
+        self.glm("init", "node-1", "node-2", "node-3", "node-4", "--engine", "rehearsal", "--model",
+                 "/data/m", *options)
         self.append("overrides: {environment: {GLM_REHEARSAL_TOKEN_SECONDS: 0.05}}")
 
     def append(self, line):
@@ -73,7 +75,8 @@ class FirstDay(Cluster):
         self.assertTrue(json.loads(answer)["choices"][0]["message"]["content"])
         for secret in first.sh(f"cat {SECRET}"), self.read("api-key").strip():
             self.assertNotIn(secret, output + self.read("trace"))
-        self.assertEqual(len(set(self.everywhere(f"cat {FILE} {SECRET}; stat -c %a {SECRET}; systemctl is-enabled glm-agent"))), 1)
+        self.assertEqual(
+            len(set(self.everywhere(f"cat {FILE} {SECRET}; stat -c %a {SECRET}; systemctl is-enabled glm-agent"))), 1)
 
         self.check_that_nothing_changes()
         self.glm("why", says=["No problem"])
@@ -92,7 +95,8 @@ class FirstDay(Cluster):
         self.apply()
         self.assertIn("/data/next", first.sh(f"grep ^also_allow {FILE}"))
         self.assertIn("Usage:", first.sh("glm-agent"))
-        first.sh("systemctl stop glm-agent; timeout 3 /usr/local/bin/glm-agent 2>&1 | grep 'node-1 of cluster glm starts'; systemctl start glm-agent")
+        first.sh("systemctl stop glm-agent; timeout 3 /usr/local/bin/glm-agent 2>&1 | grep 'node-1 of cluster glm "
+                 "starts'; systemctl start glm-agent")
 
         self.glm("uninstall", "-y", nodes="node-2", code=1, says=["node-2 is a member of a cluster"])
         part = self.write("part.yaml", re.sub(".*node-4.*\n", "", self.read("agent.yaml")))
@@ -159,7 +163,8 @@ class FirstDay(Cluster):
         for url in URL, *(router["url"] for router in status["routers"]):
             self.assertIsNone(chat(url, headers=self.headers()).error)
             self.assertIn("status 401", chat(url, headers=old).error)
-        self.assertEqual([group["generation"] for group in status["groups"]], [group["generation"] for group in engines])
+        self.assertEqual([group["generation"] for group in status["groups"]],
+                         [group["generation"] for group in engines])
         self.write("api-key", old["Authorization"].split()[1])
         self.apply(code=1, says=["was replaced", "Delete your copy"])
         self.write("api-key", "a-new-key-for-clients\n")
@@ -191,30 +196,33 @@ class Nodes(Cluster):
 
             status = self.status()
             routers = [router["node"] for router in status["routers"]]
-            spares = [member["node"] for member in status["members"] if member["is_spare"] and member["node"] not in routers]
+            spares = [member["node"] for member in status["members"]
+                      if member["is_spare"] and member["node"] not in routers]
             dead, reinstalled = (self.nodes[int(name[-1]) - 1] for name in spares[:2])
             self.check_dead_and_reinstalled(dead, reinstalled)
 
             leaving = int(status["groups"][-1]["ranks"][-1]["node"][-1])
             self.edit(self.entry(leaving), "")
             self.apply(code=1, says=["--remove-nodes"])
-            self.assertNotIn("uncordon", self.apply("--remove-nodes", says=[f"node-{leaving} leaves the cluster", f"node-{leaving}: removed"]))
+            self.assertNotIn("uncordon", self.apply("--remove-nodes", says=[f"node-{leaving} leaves the cluster",
+                                                                            f"node-{leaving}: removed"]))
             self.assertEqual(self.nodes[leaving - 1].sh(TRACES), "")
             self.apply(says=["nothing to change"])
         self.assertEqual([note for note in self.status()["notes"] if "its file" in note["text"]], [])
         self.network.link(self.nodes.index(dead) + 1, "down")
         wait_for("the loss", lambda: any(member["state"] == "dead" for member in self.members()))
         file = self.read("agent.yaml")
-        self.glm("apply", self.write("less.yaml", file.replace(self.entry(self.nodes.index(dead) + 1), "")), "--dry-run",
-                 says=[f"uninstall --nodes {dead.name}"])
+        self.glm("apply", self.write("less.yaml", file.replace(self.entry(self.nodes.index(dead) + 1), "")),
+                 "--dry-run", says=[f"uninstall --nodes {dead.name}"])
         self.glm("members", "revoke", dead.name)
         self.apply(code=2, says=[f"{dead.name} is revoked"])
 
     def check_dead_and_reinstalled(self, dead, reinstalled):
         number = self.nodes.index(dead) + 1
         self.network.link(number, "down")
-        reinstalled.sh("systemctl disable --now glm-agent; rm -r /etc/glm-agent /var/lib/glm-agent /usr/local/bin/glm-agent "
-                       "/etc/systemd/system/glm-agent.service; systemctl daemon-reload")
+        reinstalled.sh(
+            "systemctl disable --now glm-agent; rm -r /etc/glm-agent /var/lib/glm-agent /usr/local/bin/glm-agent "
+            "/etc/systemd/system/glm-agent.service; systemctl daemon-reload")
         wait_for("the losses", lambda: sum(member["state"] in ("dead", "left") for member in self.members()) == 2)
         self.append("warm_weights: false")
         self.apply(code=3, says=[f"left out: {dead.name}", f"{reinstalled.name} joins the cluster again"])
@@ -230,10 +238,12 @@ class Patches(Cluster):
     def test_the_fallback_serves_and_the_cluster_returns_by_itself_when_the_command_is_gone(self):
         self.init()
         self.apply()
-        self.glm("maintain", "--dry-run", "--", "true", says=["the fallback", "the time of 2 loads", "adds 40 min for 4 turns"])
+        self.glm("maintain", "--dry-run", "--", "true",
+                 says=["the fallback", "the time of 2 loads", "adds 40 min for 4 turns"])
         # The last turn ends the process of `maintain`, as a reboot of its own node would.
         with self.start("maintain", "-y", "--", "touch /tmp/patched; sleep 2") as command:
-            wait_for("the last turn", lambda: all(node.path("/tmp/patched").exists() for node in self.nodes) or command.poll() is not None, 300)
+            wait_for("the last turn", lambda: all(node.path("/tmp/patched").exists() for node in self.nodes)
+                     or command.poll() is not None, 300)
             os.killpg(command.pid, signal.SIGKILL)
             print(command.stdout.read())
         status = self.status(code=3)
@@ -246,11 +256,13 @@ class Patches(Cluster):
         wait_for("the end of the maintenance", lambda: self.nodes[0].status()["maintenance"] is None, 200)
         self.glm("wait", "ready")
         status = self.status()
-        self.assertEqual(("1p1d" in status["profile"], [member["cordon"] for member in status["members"]]), (True, [None] * 4))
+        self.assertEqual(("1p1d" in status["profile"], [member["cordon"] for member in status["members"]]),
+                         (True, [None] * 4))
 
         self.write("agent.yaml", re.sub("fallback:.*\n", "", self.read("agent.yaml")))
         self.apply()
-        self.glm("maintain", "--", "true", code=1, says=["all nodes get the command at once", "With the command, it is about 10 min"])
+        self.glm("maintain", "--", "true", code=1,
+                 says=["all nodes get the command at once", "With the command, it is about 10 min"])
         fails = "test $GLM_AGENT_NODE != node-3 -o -e /tmp/mended && systemctl restart glm-agent"
         self.glm("maintain", "-y", "--", fails, code=1, says=["node-3: the command has failed", "--cancel"])
         self.glm("why", code=3, says=["A maintenance is unfinished", "3 of 4 nodes are done; drained: node-3"])
@@ -293,9 +305,11 @@ class DeadNode(Cluster):
         self.apply()
         self.check_watch_leaves_dead_node()
         self.network.link(1, "down")
-        wait_for("the fallback", lambda: (status := self.nodes[1].status())["service"]["cause"] == "fallback" and status["ready"])
+        wait_for("the fallback", lambda: (status := self.nodes[1].status())["service"]["cause"] == "fallback"
+                 and status["ready"])
         self.write("api-key", "a-new-key-for-clients\n")
-        self.assertNotIn("mixed-0 loads", self.apply(code=3, says=["left out: node-1", "goes on, because too few nodes answer"]))
+        self.assertNotIn(
+            "mixed-0 loads", self.apply(code=3, says=["left out: node-1", "goes on, because too few nodes answer"]))
         self.assertIsNone(chat(URL, headers=self.headers()).error)
         self.network.link(1, "up")
         wait_for("node-1", lambda: all(member["state"] == "alive" for member in self.nodes[1].status()["members"]))
@@ -348,7 +362,8 @@ class BesideScripts(Cluster):
         self.pretend(self.HELD)
         self.pretend(self.HELD + " cann=9.0.0", self.nodes[3:])
         self.nodes[2].sh("rm -r /opt/npu/data/glm-5.1")
-        self.everywhere("mkdir -p /usr/local/bin; cd /usr/local/bin; ln -s /opt/npu$PWD/python3 .; ln -s python3 python; cp /bin/true sgl-router")
+        self.everywhere("mkdir -p /usr/local/bin; cd /usr/local/bin; ln -s /opt/npu$PWD/python3 .; "
+                        "ln -s python3 python; cp /bin/true sgl-router")
         self.nodes[0].sh("systemd-run --quiet bash -c 'exec -a \"python3 -m sglang.launch_server\" sleep 900'")
 
         obstacles = ["--api-key", "node-3: the directory of the weights is missing", "9.0.0"]

@@ -171,7 +171,8 @@ class ServingCluster(NodesTest):
 
     def test_apply_refuses_a_mistake_and_another_secret(self):
         node, other, before = self.nodes[2], f"{SECRET}-2", self.everywhere(INSTALLED)
-        self.glm("apply", "-y", self.write("new.yaml", CONFIGURATION + "peer_prot: 1\n"), code=2, says=["new.yaml:12:", "peer_port"])
+        self.glm("apply", "-y", self.write("new.yaml", CONFIGURATION + "peer_prot: 1\n"), code=2,
+                 says=["new.yaml:12:", "peer_port"])
         self.temporarily(node, f"echo another >{other}", f"rm {other}")
         output = self.glm("apply", "-y", self.write("new.yaml", CONFIGURATION.replace(SECRET, other)), code=1,
                           says=["the secret is different on node-3"])
@@ -180,7 +181,8 @@ class ServingCluster(NodesTest):
 
     def test_the_preview_hides_keys(self):
         file = self.write("new.yaml", CONFIGURATION + "warm_weights: false\n# HF_TOKEN: abcdefgh\n")
-        self.assertNotIn("abcdefgh", self.glm("apply", file, "--dry-run", "--exit-code", code=3, says=["HF_TOKEN: <secret>"]))
+        self.assertNotIn(
+            "abcdefgh", self.glm("apply", file, "--dry-run", "--exit-code", code=3, says=["HF_TOKEN: <secret>"]))
 
     def test_apply_is_rolled_back_if_the_agent_runs_but_finds_no_majority(self):
         before, file = self.everywhere(INSTALLED), self.write("new.yaml", CONFIGURATION + "peer_port: 7700\n")
@@ -192,7 +194,8 @@ class ServingCluster(NodesTest):
 
     def make_weights(self, source):
         self.everywhere("rm -rf /data/*")
-        source.sh("""mkdir -p /data/model/sub; cd /data/model; echo {} | tee config.json >tokenizer.json; touch -- -empty
+        source.sh("""mkdir -p /data/model/sub; cd /data/model; echo {} | tee config.json >tokenizer.json
+            touch -- -empty
             echo x >"sub/it's a \\$name"; head -c 8M /dev/urandom >a.bin
             head -c 1M /dev/urandom >../blob; ln -s ../blob b.bin""")
 
@@ -220,7 +223,8 @@ class ServingCluster(NodesTest):
     def test_weights_copy_takes_the_directory_of_the_deployment_and_not_of_an_older_file(self):
         source = self.nodes[0]
         self.make_weights(source)
-        source.sh("""mv /data/model /data/next; glm-agent deployment | sed 's|^model_path:.*|model_path: /data/next|' >/tmp/new.yaml
+        source.sh("""mv /data/model /data/next
+            glm-agent deployment | sed 's|^model_path:.*|model_path: /data/next|' >/tmp/new.yaml
             glm-agent apply /tmp/new.yaml --yes""")
         try:
             self.glm("weights", "--from", "node-1", says=["the weights are in /data/next"])

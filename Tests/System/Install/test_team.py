@@ -84,7 +84,8 @@ class TwoOperators(Team):
         self.assertEqual(self.agents(), agents)
         self.apply("--dry-run", "--exit-code")
 
-        self.assertRegex(self.glm("apply", self.write("old.yaml", first), code=1), r"undoes revision 2 of .* for \S+@\S+ at 20")
+        self.assertRegex(self.glm("apply", self.write("old.yaml", first), code=1),
+                         r"undoes revision 2 of .* for \S+@\S+ at 20")
         self.glm("apply", "--undo", "--dry-run", says=["back to revision 1"])
 
         with self.killed_after("alice.yaml", "step 2 of"):
@@ -106,8 +107,10 @@ class Interruptions(Team):
     def test_the_earlier_file_goes_back_from_each_step_and_the_same_file_goes_on(self):
         self.init_pair("node-1", "node-2", "node-3")
         self.apply()
-        less = self.write("less.yaml", re.sub(".*node-2.*\n", "", self.read("agent.yaml")).replace("/data/m", "/mnt/new"))
-        steps = ["node-1 replaces", "node-3 replaces", "no new group", "the deployment changes", "the groups leave", "node-2 leaves"]
+        less = self.write(
+            "less.yaml", re.sub(".*node-2.*\n", "", self.read("agent.yaml")).replace("/data/m", "/mnt/new"))
+        steps = ["node-1 replaces", "node-3 replaces", "no new group", "the deployment changes", "the groups leave",
+                 "node-2 leaves"]
         for step in steps:
             with self.killed_after(less, ": " + step):
                 pass
@@ -136,7 +139,8 @@ class TwoClusters(Team):
         agents = self.agents()
         for file, stranger, code in ("agent.yaml", 3, 1), ("other.yaml", 1, 2):
             mixed = self.write("mixed.yaml", self.add_node(self.read(file), stranger))
-            for words in ["apply"], ["uninstall", "--config"], ["upgrade", "--config"], ["weights", "--from", f"node-{stranger}", "--config"]:
+            for words in ["apply"], ["uninstall", "--config"], ["upgrade", "--config"], [
+                    "weights", "--from", f"node-{stranger}", "--config"]:
                 self.glm(*words, mixed, "-y", code=code, says=[f"node-{stranger} belongs to another cluster"])
         wrong = self.write("wrong.yaml", self.read("agent.yaml").replace("cluster_id: ", "cluster_id: x"))
         self.glm("stop", "-y", "--config", wrong, code=2, says=["another cluster"])
@@ -185,14 +189,16 @@ class NewNodes(Team):
         self.init_pair("node-1", "node-2")
         first, _, third = self.nodes
         first.sh("ip link add only-here type bridge")
-        self.glm("apply", self.write("bad.yaml", self.read("agent.yaml") + "interface: only-here\n"), "-y", code=1, says=[f"node-2: {FILE}"])
+        self.glm("apply", self.write("bad.yaml", self.read("agent.yaml") + "interface: only-here\n"), "-y", code=1,
+                 says=[f"node-2: {FILE}"])
         self.assertEqual(self.everywhere(TRACES), [""] * 3)
         self.apply()
         first.sh(f"rm {SECRET}; systemctl disable --quiet glm-agent")
         self.apply(says=[f"node-1:\n  create {SECRET}\n  restart the agent\n  enable"])
 
         shutil.copy(PROGRAM, third.path("/usr/bin/glm-agent"))
-        third.sh("export PATH=/usr/sbin:/usr/bin; cd /tmp; mkdir -p p/DEBIAN; printf '%s\\n' 'Package: glm-agent' 'Version: 1' "
+        third.sh("export PATH=/usr/sbin:/usr/bin; cd /tmp; mkdir -p p/DEBIAN; printf '%s\\n' 'Package: "
+                 "glm-agent' 'Version: 1' "
                  "'Architecture: all' >p/DEBIAN/control; dpkg-deb --build p; dpkg --install p.deb")
         unit = "/etc/systemd/system/glm-agent.service"
         third.path(unit).write_text(first.path(unit).read_text().replace("/usr/local/", "/usr/"))

@@ -64,7 +64,8 @@ class Rank(contextlib.AbstractContextManager):
         return self.answer(self.orders)
 
     def reaches(self, decode):
-        """Whether a text arrives in the memory of the other rank. An old version learns of a new rank only after seconds."""
+        """Whether a text arrives in the memory of the other rank. An old version learns of a new rank only after
+        seconds."""
         text = self.log.name
         order = decode.answer(0) | {"write": text}
         self.answer(0)
@@ -75,7 +76,8 @@ def check_store_and_port(wheel, rules):
     """Each rank gets another address. A rank that needs a store opens its own; for the others nothing listens."""
     shares_store = rules.get("shares_store", False)
     owner = ["owner"] if shares_store else []
-    with Rank(wheel, "Prefill", unused_store(), *owner) as prefill, Rank(wheel, "Decode", unused_store(), *owner) as decode:
+    with Rank(wheel, "Prefill", unused_store(), *owner) as prefill, \
+            Rank(wheel, "Decode", unused_store(), *owner) as decode:
         expect("a transfer needs a shared store", not prefill.reaches(decode), shares_store)
         expect("an old SGLang would announce port 0", decode.answer(0)["early_port"] == 0, "needs_sglang" in rules)
 
@@ -104,22 +106,26 @@ def check_decode_ranks(wheel, rules):
                 decodes = []
                 for _ in range(min(16, MANY - len(reached))):
                     decodes.append(group.enter_context(Rank(wheel, "Decode", store)))
-                    # Ranks of 1.1.2 that start at the same moment can hang or fail. Those of 1.0.8 need ten seconds, and may overlap.
+                    # Ranks of 1.1.2 that start at the same moment can hang or fail. Those of 1.0.8 need ten seconds,
+                    # and may overlap.
                     if wheel.name == "1.0.8":
                         poll(decodes[-1].answers, 2)
                     else:
                         decodes[-1].answer(0)
                 reached += map(prefill.reaches, decodes)
     limit = rules.get("decode_ranks")
-    expect(f"how many of {MANY} decode ranks are reached before the first failure", (reached + [False]).index(False), limit or MANY)
+    expect(f"how many of {MANY} decode ranks are reached before the first failure", (reached + [False]).index(False),
+           limit or MANY)
     if limit:
-        expect("the error of the rehearsal engine is logged", f"invalid id: {limit} valid range: [0, {limit})" in prefill.log.read_text(), True)
+        expect("the error of the rehearsal engine is logged",
+               f"invalid id: {limit} valid range: [0, {limit})" in prefill.log.read_text(), True)
 
 
 def check_standalone_store(wheel):
     """The agents start the store with the real wheel, and rehearsal engines for the other groups."""
     start = f'if [ "$2" = -c ]; then PYTHONPATH={wheel} exec "$@"; fi; exec {PROGRAM} rehearsal-engine "$@"'
-    overrides = {"store": {"port": 26670, "process": "standalone"}, "source": [], "environment": {"GLM_REHEARSAL_LOAD_SECONDS": 0}}
+    overrides = {"store": {"port": 26670, "process": "standalone"}, "source": [],
+                 "environment": {"GLM_REHEARSAL_LOAD_SECONDS": 0}}
     with Cluster(Loopback(4), profile="glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms", overrides=overrides, launch_gate="off",
                  engine={"command": ["/bin/sh", "-c", start, "sh"]}, ascend_environment="inherit") as cluster:
         cluster.start()
@@ -132,7 +138,8 @@ def check_standalone_store(wheel):
         command = pathlib.Path(f"/proc/{pid}/cmdline").read_text().split("\0")[:-1]
         environment = os.environ | {"PYTHONPATH": str(wheel), "ASCEND_MF_STORE_URL": url}
         second = run(*command, env=environment, timeout=60, check=False)
-        expect("a second store", (second.returncode, second.stderr.splitlines()[-1]), (1, f"the transfer store cannot listen at {url}"))
+        expect("a second store", (second.returncode, second.stderr.splitlines()[-1]),
+               (1, f"the transfer store cannot listen at {url}"))
 
         expect("launches of the store", cluster.group("store")["generation"], 1)
         os.kill(pid, signal.SIGTERM)

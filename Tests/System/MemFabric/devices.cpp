@@ -95,7 +95,8 @@ int32_t hybm_data_copy(hybm_entity_t, hybm_copy_params *params, hybm_data_copy_d
     return copy(params->src, params->dest, params->dataSize);
 }
 
-int32_t hybm_data_batch_copy(hybm_entity_t, hybm_batch_copy_params *params, hybm_data_copy_direction, void *, uint32_t) {
+int32_t hybm_data_batch_copy(hybm_entity_t, hybm_batch_copy_params *params, hybm_data_copy_direction, void *,
+    uint32_t) {
     for (uint32_t index = 0; index < params->batchSize; index++) {
         if (copy(params->sources[index], params->destinations[index], params->dataSizes[index])) return -1;
     }

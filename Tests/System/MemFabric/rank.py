@@ -1,4 +1,5 @@
-"""rank.py ROLE STORE_URL [owner] is one rank with MemFabric's real transfer engine. It makes the calls that SGLang makes.
+"""rank.py ROLE STORE_URL [owner] is one rank with MemFabric's real transfer engine. It makes the calls that SGLang
+makes.
 
 Each line of its input is an order in JSON, and each answer is a line that begins with "answer". MemFabric logs to the
 same output. With `owner`, the rank first opens the store, as rank 0 of a prefill group does.
@@ -34,7 +35,8 @@ def main(role, store, owner=None):
         if "write" in order:
             text = order["write"].encode()
             memory[:len(text)] = text
-            answer(engine.batch_transfer_sync_write(f"127.0.0.1:{order['port']}", [address], [order["address"]], [len(text)]))
+            answer(engine.batch_transfer_sync_write(f"127.0.0.1:{order['port']}", [address], [order["address"]],
+                                                    [len(text)]))
         else:
             answer(memory[:order["read"]].decode())
 

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""wheels.py DIRECTORY installs the wheels of MemFabric that check.py needs, each with its stand-in for the device layer.
+"""wheels.py DIRECTORY installs the wheels of MemFabric that check.py needs, each with its stand-in for the device
+layer.
 
-These are the first wheel of each entry of memfabric.yaml, and the newest one. The first entry gets the wheel that SGLang
-documented for long and the last one with a shared store, because 1.0.0 has no headers. 1.2.1 is left out: on a busy
-machine, its first write to a decode rank sometimes never returns.
+These are the first wheel of each entry of memfabric.yaml, and the newest one. The first entry gets the wheel that
+SGLang documented for long and the last one with a shared store, because 1.0.0 has no headers. 1.2.1 is left out: on a
+busy machine, its first write to a decode rank sometimes never returns.
 """
 
 import importlib.metadata

@@ -26,13 +26,15 @@ class Webhooks(ClusterTest):
 
     def test_no_event_is_sent_twice_when_leaders_die_freeze_and_return(self):
         self.receivers.listen(8080)
-        self.cluster.settings["notify"] = [{"url": "http://127.0.0.1:8080/all"}, {"url": "http://127.0.0.1:8080/silent"},
+        self.cluster.settings["notify"] = [{"url": "http://127.0.0.1:8080/all"},
+                                           {"url": "http://127.0.0.1:8080/silent"},
                                            {"url": "http://127.0.0.1:8081/late", "events": ["ready"]}]
         self.cluster.start()
         wait_for("three ready groups", lambda: len(self.receivers.events("all", kind="ready")) == 3)
         self.assertIn("notify[2] fails: connection refused", self.glm("status", check=False).stdout)
         self.receivers.listen(8081)
-        wait_for("the repeated message", lambda: self.receivers.events("late") == self.receivers.events("all", kind="ready"))
+        wait_for(
+            "the repeated message", lambda: self.receivers.events("late") == self.receivers.events("all", kind="ready"))
         wait_for("the end of the note", lambda: "notify[2]" not in self.get("/v1/status"))
 
         for fault in signal.SIGKILL, signal.SIGSTOP:
@@ -40,7 +42,8 @@ class Webhooks(ClusterTest):
             with self.message("lost", leader):
                 self.cluster[leader].agent.send_signal(fault)
             with self.message("joined", leader):
-                self.cluster[leader].start() if fault == signal.SIGKILL else self.cluster[leader].agent.send_signal(signal.SIGCONT)
+                self.cluster[leader].start() if fault == signal.SIGKILL else self.cluster[leader].agent.send_signal(
+                    signal.SIGCONT)
 
         with self.message("leaderless", "node-4"):
             for node in self.nodes[:3]:
@@ -109,7 +112,8 @@ class Webhooks(ClusterTest):
         certificate = self.receivers.listen(8443, "IP:127.0.0.1")
         for bundle in "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt":
             script = f'mount -t tmpfs none /etc && install -D {certificate} {bundle} && exec "$@"'
-            self.cluster[1].start("unshare", "--mount", "sh", "-c", script, "-", notify=[{"url": "https://127.0.0.1:8443/"}])
+            self.cluster[1].start("unshare", "--mount", "sh", "-c", script, "-",
+                                  notify=[{"url": "https://127.0.0.1:8443/"}])
             wait_for("the agent", self.status)
             self.assertEqual(self.glm("notify").stdout, "notify[0]: delivered\n")
             self.cluster[1].end()
@@ -124,7 +128,8 @@ class Prometheus(ClusterTest):
             text = (SHIPPED / name).read_text().replace("10.0.0.", f"{self.cluster.network.subnet}.")
             (self.directory / name).write_text(re.sub(r"(for|_interval): \w+", r"\1: 2s", text))
         return self.cluster.spawn("prometheus.log", PROMETHEUS, f"--config.file={self.directory}/prometheus.yml",
-                                  f"--storage.tsdb.path={tempfile.mkdtemp(dir=self.directory)}", "--web.listen-address=127.0.0.1:9090")
+                                  f"--storage.tsdb.path={tempfile.mkdtemp(dir=self.directory)}",
+                                  "--web.listen-address=127.0.0.1:9090")
 
     def prometheus(self, path, **query):
         code, text = ask(f"http://127.0.0.1:9090/api/v1/{path}?{urllib.parse.urlencode(query)}")
@@ -197,7 +202,8 @@ class Prometheus(ClusterTest):
         self.wait_until_ready()
         with contextlib.ExitStack() as stack:
             with self.raises("GlmSlow"):
-                client = stack.enter_context(Client(self.status()["routers"][0]["url"], [Question(tokens=16)], users=4, pause=0))
+                client = stack.enter_context(
+                    Client(self.status()["routers"][0]["url"], [Question(tokens=16)], users=4, pause=0))
             self.check_metrics_and_dashboard()
         self.assertEqual(client.errors(), [])
         self.break_starts("decode-0")
@@ -205,9 +211,12 @@ class Prometheus(ClusterTest):
             self.glm("drill", "kill-shard", "decode-0/1", "--yes", "--timeout", "5s", check=False)
         with self.raises("GlmGroupNeedsOperator", group="decode-0"):
             # Only a launch that has never served is given up.
-            changed = self.cluster.settings["overrides"] | {"roles": {"decode": {"environment": {"GLM_REHEARSAL_MARK": 1}}}}
-            timing = self.cluster.settings["timing"] | {"stable_view": "15s"}  # A third of it passes before a successor ends.
-            self.glm("apply", self.cluster[1].configure(self.directory / "new.yaml", overrides=changed, timing=timing), "--yes", "--at-once", "--no-wait")
+            changed = self.cluster.settings["overrides"] | {
+                "roles": {"decode": {"environment": {"GLM_REHEARSAL_MARK": 1}}}}
+            # A third of it passes before a successor ends.
+            timing = self.cluster.settings["timing"] | {"stable_view": "15s"}
+            self.glm("apply", self.cluster[1].configure(self.directory / "new.yaml", overrides=changed, timing=timing),
+                     "--yes", "--at-once", "--no-wait")
 
         with self.raises("GlmNodeLost", member="node-1"):
             # A new Prometheus must find the nodes without the first address of its configuration.
@@ -217,12 +226,14 @@ class Prometheus(ClusterTest):
             self.start_prometheus()
         self.glm("cordon", "node-1")
         self.glm("stop", "--yes", "--no-wait")
-        wait_for("no alert about planned work", lambda: self.query('ALERTS{alertname=~"GlmNodeLost|GlmNotServing"}') == [])
+        wait_for("no alert about planned work",
+                 lambda: self.query('ALERTS{alertname=~"GlmNodeLost|GlmNotServing"}') == [])
         for name, nodes in ("GlmNoLeader", self.nodes[1:3]), ("GlmNoMetrics", self.nodes[3:]):
             with self.raises(name):
                 for node in nodes:
                     node.end()
-        self.assertEqual(self.fired | {"GlmReduced", "GlmUnverified"}, set(re.findall(r"- alert: (\w+)", (SHIPPED / "alerts.yml").read_text())))
+        self.assertEqual(self.fired | {"GlmReduced", "GlmUnverified"},
+                         set(re.findall(r"- alert: (\w+)", (SHIPPED / "alerts.yml").read_text())))
 
     def test_nonsense_from_the_first_start_raises_an_alert(self):
         self.cluster.settings["overrides"] = {"roles": {"decode": {"environment": {"GLM_REHEARSAL_FAULT": "nonsense"}}}}

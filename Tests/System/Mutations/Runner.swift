@@ -1,6 +1,5 @@
-// Runs simulated histories with one planted bug until an invariant reports it. The file runs in the
-// copy that plant.py makes: PLANTED_BUG=N runner SEEDS SCENARIO|- WORDS. SCENARIO is the text of a
-// scenario.
+// Runs simulated histories with one planted bug until an invariant reports it. The file runs in the copy that plant.py
+// makes: PLANTED_BUG=N runner SEEDS SCENARIO|- WORDS. SCENARIO is the text of a scenario.
 
 import Glibc
 import Simulation

@@ -1,4 +1,5 @@
-"""The figures of a scenario and their goals. scenarios.ini says what each means. Times are seconds, and infinity means no end."""
+"""The figures of a scenario and their goals. scenarios.ini says what each means. Times are seconds, and infinity means
+no end."""
 
 import itertools
 import math
@@ -26,7 +27,8 @@ def goals_of(scenario, load_seconds):
         try:
             return sum(float(words.get(term.strip(), term)) for term in scenario[name].split("+"))
         except ValueError:
-            raise LabError(f"`{name} = {scenario[name]}`: a goal is `any`, `endless`, or a sum of numbers and `load`") from None
+            raise LabError(
+                f"`{name} = {scenario[name]}`: a goal is `any`, `endless`, or a sum of numbers and `load`") from None
     return {name: goal(name) for name in FIGURES if scenario.get(name, "any") != "any"}
 
 
@@ -42,10 +44,12 @@ def longest(looks, holds):
 
 
 def seen_by_client(chats, looks, begun, ended):
-    """`looks` has the time, `ready` and `serving` of each status. The steps began at `begun`, and the last chat before `ended`."""
+    """`looks` has the time, `ready` and `serving` of each status. The steps began at `begun`, and the last chat before
+    `ended`."""
     fewest = min(chat.question.tokens for chat in chats)
     answers = sorted(chat.ended for chat in chats if chat.question.tokens == fewest and not chat.error)
-    times = [max((at for at in answers if at <= begun), default=begun), *(at for at in answers if begun < at < ended), ended]
+    times = [max((at for at in answers if at <= begun), default=begun), *(at for at in answers if begun < at < ended),
+             ended]
     bad = [chat.begun for chat in chats if chat.error]
     last_bad = max([begun, *bad])
 

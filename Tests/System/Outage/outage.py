@@ -32,12 +32,14 @@ HOLDS, MISSED, KNOWN = 0, 1, 3
 
 
 def make_client(service, scenario):
-    """The client, and the seconds for which it waits for an answer, or 0 for `users`. scenarios.ini describes the three clients."""
+    """The client, and the seconds for which it waits for an answer, or 0 for `users`. scenarios.ini describes the three
+    clients."""
     question = service.engine.question
     token = scenario.getfloat("token", 0.25 if service.is_tiny else 0.05)
     service.set_times(token=token, prefill=scenario.getfloat("pass", 0) / PASS_TOKENS)
     if "users" in scenario:
-        return Client(service.url, [question(scenario.getint("words"), 24)], scenario.getint("users"), pause=2, timeout=400), 0
+        return Client(service.url, [question(scenario.getint("words"), 24)], scenario.getint("users"), pause=2,
+                      timeout=400), 0
     if service.is_tiny:
         return Client(service.url, [question(6, 24)], pause=2, timeout=30), 30
     short = question(6, 20)
@@ -79,7 +81,8 @@ def measure(service, steps, scenario):
 
     if error := chat(service.url, service.engine.question(6, 4)).error:
         raise LabError(f"the cluster was ready, but a chat failed: {error}")
-    service.callback(lambda: (service.directory / "client.txt").write_text("".join(f"{chat[1:]}\n" for chat in client.chats)))
+    service.callback(
+        lambda: (service.directory / "client.txt").write_text("".join(f"{chat[1:]}\n" for chat in client.chats)))
     with watched(service) as looks, client:
         if timeout and wait_for("the first chats", lambda: len(client.chats) >= 4) and client.errors():
             raise LabError(f"the cluster was ready, but a chat failed: {client.errors()[0]}")
@@ -88,7 +91,8 @@ def measure(service, steps, scenario):
         if timeout:
             # A chat that hangs since the last step must have failed before the scenario can be calm.
             time.sleep(timeout + 5)
-            poll(is_calm, max(load_seconds + (90 if service.is_tiny else 60), begun + goals.get("harm", 0) + timeout - time.monotonic()), pause=1)
+            poll(is_calm, max(load_seconds + (90 if service.is_tiny else 60),
+                              begun + goals.get("harm", 0) + timeout - time.monotonic()), pause=1)
         ended, groups = time.monotonic(), service.ready_groups()
     steps.finish()
     # A gray fault may show only after the client has left. That must not count as a missing group.
@@ -107,22 +111,24 @@ def judge(scenario, engine, keeps_logs):
         goals_of(scenario, load_seconds=0)
         rehearsal = Rehearsal(scenario["router"], scenario.getint("load"))
         with make_service(
-                rehearsal if engine == Rehearsal.name else ENGINES[engine](), scenario["layout"], scenario.getint("spares"),
-                scenario.getboolean("tiny"), **json.loads(scenario["settings"])) as service:
+                rehearsal if engine == Rehearsal.name else ENGINES[engine](), scenario["layout"],
+                scenario.getint("spares"), scenario.getboolean("tiny"), **json.loads(scenario["settings"])) as service:
             service.keeps_logs = keeps_logs
             try:
                 figures, goals = measure(service, make_steps(service), scenario)
             finally:
                 told = [service.glm(command, check=False).stdout for command in ("status", "why", "events")]
                 (service.directory / "told.txt").write_text("\n".join(told))
-            text = ", ".join(f"{name} {figures[name]:.4g} ({goal:.4g})" for name, goal in goals.items()).replace("inf", "endless")
+            text = ", ".join(f"{name} {figures[name]:.4g} ({goal:.4g})" for name, goal in goals.items()).replace(
+                "inf", "endless")
             misses, known = missed(figures, goals), scenario.get("known_failure", "").split()
             if unknown := [name for name in misses if name not in known]:
                 raise LabError(f"it misses {' and '.join(unknown)}: {text}")
     except LabError as error:
         print(f"FAILED {scenario.name}: {error}")
         return MISSED
-    print(f"{'known' if misses else 'holds':7}{scenario.name:64}{text}{'; its known failure did not occur' * bool(known and not misses)}")
+    print(f"{'known' if misses else 'holds':7}{scenario.name:64}{text}"
+          f"{'; its known failure did not occur' * bool(known and not misses)}")
     return KNOWN if misses else HOLDS
 
 
@@ -130,7 +136,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("words", nargs="*", help="run only the scenarios whose name contains one of them")
     parser.add_argument("--engine", choices=ENGINES, default=Rehearsal.name)
-    parser.add_argument("--file", type=pathlib.Path, default=SCENARIOS, help="other scenarios, with the defaults of scenarios.ini")
+    parser.add_argument("--file", type=pathlib.Path, default=SCENARIOS,
+                        help="other scenarios, with the defaults of scenarios.ini")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="how many scenarios run at the same time")
     parser.add_argument("--keep", action="store_true", help="keep the logs of all scenarios")
     parser.add_argument("--one", help=argparse.SUPPRESS)
@@ -150,17 +157,22 @@ def main():
         return judge(file[arguments.one], arguments.engine, arguments.keep)
 
     def run_alone(name):
-        done = subprocess.run(isolated(sys.executable, *sys.argv, "--one", name), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        options = ["--engine", arguments.engine] + ([] if arguments.file == SCENARIOS else ["--file", str(arguments.file)])
-        replay = "" if done.returncode in (HOLDS, KNOWN) else f"    repeat it: Tests/run outage {shlex.join([*options, name])}\n"
+        done = subprocess.run(isolated(sys.executable, *sys.argv, "--one", name), stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True)
+        options = ["--engine", arguments.engine] + ([] if arguments.file == SCENARIOS
+                                                    else ["--file", str(arguments.file)])
+        replay = ("" if done.returncode in (HOLDS, KNOWN)
+                  else f"    repeat it: Tests/run outage {shlex.join([*options, name])}\n")
         print(done.stdout + replay, end="", flush=True)
         return done.returncode
 
     chosen = [name for name in file.sections()
-              if any(word in name for word in arguments.words or [""]) and arguments.engine in file[name]["engines"].split()]
+              if any(word in name for word in arguments.words or [""])
+              and arguments.engine in file[name]["engines"].split()]
     if not chosen:
         return f"no scenario for {arguments.engine} in {arguments.file} has one of these words in its name"
-    print(f"{len(chosen)} scenarios with the engine {arguments.engine}; each figure has its goal in parentheses", flush=True)
+    print(f"{len(chosen)} scenarios with the engine {arguments.engine}; each figure has its goal in parentheses",
+          flush=True)
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
         codes = list(pool.map(run_alone, chosen))
     failed = len(codes) - codes.count(HOLDS) - codes.count(KNOWN)

@@ -1,6 +1,7 @@
 """The same nodes without agents. They run the published commands, as `glm-agent render` writes them.
 
-A person who changes something ends the scripts of the changed groups and starts the new ones at once. Nobody repairs a fault.
+A person who changes something ends the scripts of the changed groups and starts the new ones at once. Nobody repairs a
+fault.
 """
 
 import json
@@ -46,7 +47,8 @@ class ScriptService(Service):
 
     def start(self):
         profile = self._profile()
-        render = [PROGRAM, "render", "--profile", write(self.directory / "profile.yaml", json.dumps(profile)), "--interface", "eth0",
+        render = [PROGRAM, "render", "--profile", write(self.directory / "profile.yaml", json.dumps(profile)),
+                  "--interface", "eth0",
                   "--model", self.engine.weights, "--nodes", ",".join(f"{node}={node.address}" for node in self.nodes)]
         # The scripts for SGLang 1.0 would start sgl-router, which the lab lacks.
         run(*render, "--output", self.directory / "router-scripts")
@@ -56,7 +58,8 @@ class ScriptService(Service):
         self._shards = json.loads(run(*render, "--json").stdout)["shards"]
         for name in self._shards[0]["source"]:
             write(self.directory / f"root{name}", "")
-        self.launch({f"{shard['group']}/{shard['node_rank']}": self[shard["node"]] for shard in self._shards} | {"router/0": self[1]})
+        self.launch({f"{shard['group']}/{shard['node_rank']}": self[shard["node"]] for shard in self._shards}
+                    | {"router/0": self[1]})
 
     def launch(self, nodes):
         self._starts += 1
@@ -99,7 +102,8 @@ class ScriptSteps(Steps):
         """No address floats, and no weights change."""
 
     def change(self, change):
-        changed = {part: entry for part, entry in self.service.parts.items() if change in ("weights", part.split("-")[0])}
+        changed = {part: entry for part, entry in self.service.parts.items()
+                   if change in ("weights", part.split("-")[0])}
         for _, process in changed.values():
             os.killpg(process.pid, signal.SIGKILL)
             process.wait()

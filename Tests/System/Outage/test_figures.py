@@ -24,24 +24,30 @@ class Judge(unittest.TestCase):
             return "data: " + json.dumps({"choices": [{"delta": {"content": text}, "finish_reason": reason}]}) + "\n\n"
         first, done = event("a", None), "data: [DONE]\n\n"
         for status, body, kind in [
-            (200, first + event(" b", "length") + done, None), (200, first + event(" c", "length") + done, "wrong text"),
-            (200, first + event(" b", "length"), "cut stream"), (200, first + event(" b", "abort") + done, "cut stream"),
-            (200, 'data: {"error": {}}\n\n' + done, "error event"), (503, "", "status 503"), (None, repr(TimeoutError()), "timeout"),
+            (200, first + event(" b", "length") + done, None),
+            (200, first + event(" c", "length") + done, "wrong text"),
+            (200, first + event(" b", "length"), "cut stream"),
+            (200, first + event(" b", "abort") + done, "cut stream"),
+            (200, 'data: {"error": {}}\n\n' + done, "error event"), (503, "", "status 503"),
+            (None, repr(TimeoutError()), "timeout"),
         ]:
             _, error = read_stream(Question(answer="a b"), status, body)
             self.assertEqual(error and error.partition(":")[0], kind, body)
 
     def test_an_outage_that_the_status_tells_late(self):
-        self.assertEqual(figures(range(10, 50), range(30, 55)), {"silence": 41, "harm": 39, "untold": 20, "alarm": 25, "failed": 40})
+        self.assertEqual(figures(range(10, 50), range(30, 55)),
+                         {"silence": 41, "harm": 39, "untold": 20, "alarm": 25, "failed": 40})
 
     def test_every_second_chat_fails_without_end(self):
-        self.assertEqual(figures(range(10, 100, 2)), {"silence": 2, "harm": math.inf, "untold": 89, "alarm": 0, "failed": 45})
+        self.assertEqual(figures(range(10, 100, 2)),
+                         {"silence": 2, "harm": math.inf, "untold": 89, "alarm": 0, "failed": 45})
 
     def test_one_look_is_a_false_alarm(self):
         self.assertEqual(missed(figures(told=[40]), {"harm": 0, "untold": 0, "alarm": 0}), ["alarm"])
 
     def test_groups_and_an_endless_silence_must_be_exact(self):
-        goals = goals_of({"layout": "4P1D", "silence": "endless", "harm": "load + 45", "loads": "any", "groups": "5"}, 12)
+        goals = goals_of({"layout": "4P1D", "silence": "endless", "harm": "load + 45", "loads": "any", "groups": "5"},
+                         12)
         self.assertEqual(missed({"silence": 3, "harm": 57, "groups": 4}, goals), ["silence", "groups"])
 
     def test_a_misspelled_goal_is_refused(self):

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""`glm-agent maintain` on 3P1D with one spare: a real sshd on each node, the real router, HAProxy and a streaming client."""
+"""`glm-agent maintain` on 3P1D with one spare: a real sshd on each node, the real router, HAProxy and a streaming
+client."""
 
 import os
 import pathlib
@@ -14,7 +15,8 @@ from lab.steps import Steps
 
 # sshd is the first process of a node, so a new one is a new boot. /var/log survives it.
 BOOT = """\
-mount -t tmpfs -o mode=755 tmpfs /run && mkdir /run/sshd && mount --bind "$1" /var/log && mount --bind passwd /etc/passwd &&
+mount -t tmpfs -o mode=755 tmpfs /run && mkdir /run/sshd && mount --bind "$1" /var/log &&
+mount --bind passwd /etc/passwd &&
 exec "$2" -D -e -f /dev/null -h "$PWD/key" -o "AuthorizedKeysFile $PWD/key.pub" -o "StrictModes no"
 """
 # A file named NODE.fails or NODE.reboots tells what the command does there.
@@ -34,7 +36,8 @@ class Maintenance(unittest.TestCase):
         self.directory = self.service.directory
         run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", str(self.directory / "key"))
         (self.directory / "known").write_text("* " + (self.directory / "key.pub").read_text())
-        (self.directory / "passwd").write_text(f"root:*:0:0::{self.directory}:/bin/sh\nsshd:*:100:65534::/run/sshd:/bin/false\n")
+        (self.directory / "passwd").write_text(
+            f"root:*:0:0::{self.directory}:/bin/sh\nsshd:*:100:65534::/run/sshd:/bin/false\n")
         (self.directory / "patched").touch()
         for node in self.service.nodes:
             self.boot(node)
@@ -45,19 +48,23 @@ class Maintenance(unittest.TestCase):
 
     def boot(self, node):
         (node.home / "log").mkdir(exist_ok=True)
-        self.spawn("sshd.log", *node.inside("unshare", "--pid", "--fork", "--mount-proc", "sh", "-c", BOOT, "-", node.home / "log", os.environ["SSHD"]))
+        self.spawn("sshd.log", *node.inside("unshare", "--pid", "--fork", "--mount-proc", "sh", "-c", BOOT, "-",
+                                            node.home / "log", os.environ["SSHD"]))
 
     def start(self, *options):
         (self.directory / "maintain.log").write_text("")
         return self.spawn("maintain.log", PROGRAM, "maintain", "--socket", self.service[4].socket, *options,
-                          "--ssh", "ssh -F /dev/null -i key -o UserKnownHostsFile=known", "--", PATCH.format(directory=self.directory))
+                          "--ssh", "ssh -F /dev/null -i key -o UserKnownHostsFile=known", "--",
+                          PATCH.format(directory=self.directory))
 
     def watch(self, condition):
-        """Reboots the nodes that ask for it. A node that gets the command must be empty, and the only one that is drained."""
+        """Reboots the nodes that ask for it. A node that gets the command must be empty, and the only one that is
+        drained."""
         def look():
             for node in self.service.nodes:
                 if (request := self.directory / f"{node}.down").exists():
-                    commands = [pathlib.Path(f"/proc/{pid}/cmdline").read_text() for pid in self.service.network.processes(node.number)]
+                    commands = [pathlib.Path(f"/proc/{pid}/cmdline").read_text()
+                                for pid in self.service.network.processes(node.number)]
                     self.assertEqual([line for line in commands if "launch_" in line], [])
                     status = self.service.status()
                     self.assertEqual([member["node"] for member in status["members"] if member["cordon"]], [node.name])
@@ -91,13 +98,15 @@ class Maintenance(unittest.TestCase):
         before, short, long = self.service.loads(), *(self.service.engine.question(6, tokens) for tokens in (20, 300))
         with Client(f"http://{host}:{PORT}", [short, long] + [short] * 18) as client:
             procedure()
-        loads, chats, errors = sorted(line.split()[0] for line in self.service.loads() - before), client.chats, client.errors()
+        loads, chats, errors = (sorted(line.split()[0] for line in self.service.loads() - before), client.chats,
+                                client.errors())
         print(f"{len(loads)} loads; {len(errors)} of {len(chats)} requests failed", *errors, sep="\n", flush=True)
         self.assertEqual(loads, sorted(["decode-0", "prefill-0", "prefill-1", "prefill-2", *again]))
         self.assertGreater(len(chats), 40)
         status = self.service.status()
         self.assertEqual((status["ready"], [member["cordon"] for member in status["members"]]), (True, [None] * 6))
-        self.assertNotIn("no request is answered", self.service.glm("events").stdout.split("a maintenance begins", 1)[1])
+        self.assertNotIn("no request is answered",
+                         self.service.glm("events").stdout.split("a maintenance begins", 1)[1])
         return errors
 
     def test_behind_a_balancer_no_request_fails_although_a_command_fails_and_a_terminal_is_lost(self):
@@ -113,7 +122,8 @@ class Maintenance(unittest.TestCase):
             self.mark("fails", 5)
             self.mark("waits", 2)
             said = self.maintain(code=1)
-            for text in "node-5: the command has failed with exit code 7", "no space left", "glm-agent maintain --cancel":
+            for text in ("node-5: the command has failed with exit code 7", "no space left",
+                         "glm-agent maintain --cancel"):
                 self.assertIn(text, said)
             self.assertEqual(self.read("patched").split()[-1], "node-5")
             (self.directory / "node-5.fails").unlink()
@@ -152,7 +162,8 @@ class Maintenance(unittest.TestCase):
 
         Steps(self.service).kill_agents(2)
         wait_for("the loss of two voters", lambda: len(self.service.status()["quorum"]["missing"]) == 2, 30)
-        self.assertIn("without node-3 the cluster would have no majority", self.maintain("--nodes", "node-3", "--yes", code=1))
+        self.assertIn("without node-3 the cluster would have no majority",
+                      self.maintain("--nodes", "node-3", "--yes", code=1))
         self.assertEqual(self.read("patched").split(), ["node-6"])
 
 

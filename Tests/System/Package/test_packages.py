@@ -74,7 +74,8 @@ class Readme(NodesTest):
             command = command.replace(" init ", " init --engine rehearsal ").replace(" apply ", " apply --yes ")
             print("$", command.strip(), flush=True)
             # This network has no package index.
-            done = run("bash", "-ec", command, cwd=self.directory, env=os.environ | {"PATH": f"{tools}:/usr/sbin:/usr/bin"}, timeout=400)
+            done = run("bash", "-ec", command, cwd=self.directory,
+                       env=os.environ | {"PATH": f"{tools}:/usr/sbin:/usr/bin"}, timeout=400)
 
         answer = run("bash", "-ec", done.stdout.splitlines()[-1], cwd=self.directory).stdout
         self.assertTrue(json.loads(answer)["choices"][0]["message"]["content"])

@@ -2,7 +2,8 @@
 profile: rehearsal-1p1d
 extends: [glm-5.1-w4a8-1p1d-32p-in64k-out1k-55.2ms-2026-12]
 published:
-  {heading: Rehearsal, category: Test, deploy_mode: PD Disaggregation, dataset: 64K+1K, tpot: 55.2ms, ttft: 7.58s, configuration: Test}
+  {heading: Rehearsal, category: Test, deploy_mode: PD Disaggregation, dataset: 64K+1K, tpot: 55.2ms, ttft: 7.58s,
+   configuration: Test}
 environment:
   GLM_REHEARSAL_PREFILL_SECONDS: 0.04
   GLM_REHEARSAL_TRANSFER_SECONDS: 0.005

@@ -12,7 +12,8 @@ isolate()
 
 
 class Rehearsal(Cluster):
-    """`rehearse` starts the agents. It puts their sockets where the lab expects them. `output` is what it has printed."""
+    """`rehearse` starts the agents. It puts their sockets where the lab expects them. `output` is what it has
+    printed."""
 
     def __init__(self):
         super().__init__(Loopback(5))

@@ -49,7 +49,8 @@ class OpenAPI(unittest.TestCase):
             is_change = operation["x-role"] == "change"
             if is_change:
                 self.assertEqual(ask(self.listener + target, body)[0], 401)
-            with request(self.listener + target, body, unix_socket=is_change and self.cluster[1].socket, timeout=120) as response:
+            with request(self.listener + target, body, unix_socket=is_change and self.cluster[1].socket,
+                         timeout=120) as response:
                 code, media_type, text = response.status, response.headers.get_content_type(), response.read().decode()
             self.assertEqual(code, expected, text)
             self.assertTrue(text)
@@ -68,7 +69,8 @@ class OpenAPI(unittest.TestCase):
         self.check("/v1/drill", {"what": "kill-shard", "target": "decode-0/1"})
         wait_for("a restart", lambda: self.cluster.status()["groups"][1]["generation"] > 1)
         self.cluster.wait_until_ready()
-        for target in ["why?group=decode-0", "logs?shard=decode-0&lines=5", "plan?confirmed=true", "inventory?node=node-2"]:
+        for target in ["why?group=decode-0", "logs?shard=decode-0&lines=5", "plan?confirmed=true",
+                       "inventory?node=node-2"]:
             self.check(f"/v1/{target}")
         for method, path in sorted(OPERATIONS - self.checked):
             if method == "get":
@@ -81,7 +83,8 @@ class OpenAPI(unittest.TestCase):
         self.check("/v1/state")
         self.check("/v1/diff", {"deployment": deployment | {"model_path": deployment["model_path"] + "/other"}})
         # The files of the nodes do not allow these changes.
-        for change in [{"model_path": "/other/weights"}, {"engine": {"command": ["x"]}}, {"engine": {"image": "x", "mounts": []}}]:
+        for change in [{"model_path": "/other/weights"}, {"engine": {"command": ["x"]}},
+                       {"engine": {"image": "x", "mounts": []}}]:
             self.check("/v1/diff", {"deployment": deployment | change}, expected=400)
         self.check("/v1/apply", {"deployment": deployment, "at_once": False})
         for order in ["cordon", "drain", "uncordon"]:

@@ -104,14 +104,16 @@ class Page(unittest.TestCase):
     def test_a_busy_cluster_is_shown_by_a_follower(self):
         self.open(next(node for node in self.urls if node != self.status["leader"]))
         expect(self.find("#headline")).to_have_text("✓ Serving")
-        expect(self.find("#service")).to_contain_text(re.compile("1 of 1 prefill group.*Outages: .*failed or aborted requests: "))
+        expect(self.find("#service")).to_contain_text(
+            re.compile("1 of 1 prefill group.*Outages: .*failed or aborted requests: "))
         expect(self.find("#group-router")).to_contain_text(self.status["routers"][0]["url"])
         expect(self.find("#group-decode-0 .node b")).to_have_text(["node-3", "node-4"])
         expect(self.find("#spares .die")).to_have_count(16)
         expect(self.find(".die.used")).to_have_count(4 * 16)
         expect(self.find("#events")).to_contain_text("ready")
         expect(self.find(".error")).to_have_count(0)
-        with Client(self.status["routers"][0]["url"], [Question("word " * 22, 24)], users=12, pause=0, timeout=120) as client:
+        with Client(self.status["routers"][0]["url"], [Question("word " * 22, 24)], users=12, pause=0,
+                    timeout=120) as client:
             expect(self.find(".figures strong")).to_have_text([re.compile("[1-9]")] * 4)
             expect(self.find(".chain li")).to_have_count(5)
             expect(self.find(".chain > .warning")).to_have_text(re.compile("waiting for prefill.*bottleneck"))
@@ -134,7 +136,8 @@ class Page(unittest.TestCase):
             return group["state"] == "failed"
 
         self.open(self.status["leader"])
-        # Two failed starts of a launch that has never served make the group wait for an operator. Then its sentences do not change.
+        # Two failed starts of a launch that has never served make the group wait for an operator. Then its sentences do
+        # not change.
         failed = set()
         self.cluster.glm("cordon", "node-5")
         self.addCleanup(self.cluster.glm, "uncordon", "node-5", "--yes")
@@ -151,7 +154,8 @@ class Page(unittest.TestCase):
         expect(self.find("#group-decode-0 .sentence")).to_have_text([sentences[0]] * 2)
         expect(self.find("#node-node-3-decode-0 .die.error")).to_have_text("✕")
         expect(self.find("#headline")).to_have_text("✕ Not serving")
-        expect(self.find("#service")).to_contain_text(re.compile("no decode group answers.*a failure; service waits for an operator"))
+        expect(self.find("#service")).to_contain_text(
+            re.compile("no decode group answers.*a failure; service waits for an operator"))
         self.assertEqual(self.probes("node-1"), [200, 503])
         expect(self.find("#events .warning", has_text="▲ failed")).to_have_count(1)
         self.look("failure")
@@ -218,7 +222,8 @@ class Page(unittest.TestCase):
         self.status["members"][4]["node"] = hostile
         problem = {"severity": "error", "nodes": [hostile], "dies": [], "title": hostile, "sentences": [f"`{hostile}`"]}
         self.open(
-            status=self.status | {"cluster": hostile, "notes": [{"severity": "warning", "nodes": [], "text": hostile}]}, problems={"problems": [problem]},
+            status=self.status | {"cluster": hostile, "notes": [{"severity": "warning", "nodes": [], "text": hostile}]},
+            problems={"problems": [problem]},
             events={"sequence": 1, "time": "2026-01-01T00:00:00.000Z", "kind": "ended", "text": hostile})
         for part in ["h1", "#notes", "#problems code", "#spares", "#events"]:
             expect(self.find(part)).to_contain_text(hostile)
@@ -235,7 +240,8 @@ class Page(unittest.TestCase):
 
     def test_100_nodes_fit_on_two_screens(self):
         problems = [
-            {"severity": "error", "nodes": [f"node-{number}"], "dies": [5], "title": f"Fault {number}", "sentences": ["A cause."]}
+            {"severity": "error", "nodes": [f"node-{number}"], "dies": [5], "title": f"Fault {number}",
+             "sentences": ["A cause."]}
             for number in range(10, 100, 15)]
         self.open(status=with_100_nodes(self.status), problems={"problems": problems})
         expect(self.find("#problems summary")).to_have_text("2 more")

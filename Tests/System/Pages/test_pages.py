@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Runs the commands of the README and of the page for the first hour, in their order, against agents with rehearsal engines."""
+"""Runs the commands of the README and of the page for the first hour, in their order, against agents with rehearsal
+engines."""
 
 import contextlib
 import json
@@ -41,8 +42,8 @@ SETTINGS = {
     "profile": "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms-2026-12", "model_path": "/data/glm-5.1-w4a8",
     "http_listen": "off", "host_tuning": None,
     # A new prefill group waits until decode has missed the heartbeats of the old one. These are the lowest values.
-    "overrides": {"environment": {"SGLANG_DISAGGREGATION_HEARTBEAT_INTERVAL": 2, "SGLANG_DISAGGREGATION_HEARTBEAT_MAX_FAILURE": 1,
-                                  "GLM_REHEARSAL_LOAD_SECONDS": 0.2}},
+    "overrides": {"environment": {"SGLANG_DISAGGREGATION_HEARTBEAT_INTERVAL": 2,
+                                  "SGLANG_DISAGGREGATION_HEARTBEAT_MAX_FAILURE": 1, "GLM_REHEARSAL_LOAD_SECONDS": 0.2}},
     "timing": {"unresponsive_after": "15s", "stop_grace": "3s", "backoff_initial": "500ms"}}
 # Restarts a killed agent as systemd does.
 SUPERVISOR = ["bash", "-c", 'until "$@"; do sleep 2; done', "-"]
@@ -81,18 +82,22 @@ class Pages(unittest.TestCase):
     def test_every_other_command_of_the_first_hour_succeeds(self):
         key = os.urandom(32).hex()
         # The commands of the README lead to these settings.
-        self.start_cluster(6, groups={"prefill": 2}, endpoint="balancer", api_key_file=str(write(Path("/run/api-key"), key, 0o600)))
+        self.start_cluster(6, groups={"prefill": 2}, endpoint="balancer",
+                           api_key_file=str(write(Path("/run/api-key"), key, 0o600)))
         self.follow(FIRST_HOUR)
         report = (self.home / "glm-agent-drills.txt").read_text()
-        self.assertEqual(len(re.findall(r"^===== (kill|freeze)-", report, re.M)), len(re.findall("^passed$", report, re.M)))
+        self.assertEqual(len(re.findall(r"^===== (kill|freeze)-", report, re.M)),
+                         len(re.findall("^passed$", report, re.M)))
         self.assertIn("===== doctor", report)
         for private in key, self.cluster[2].address:
             self.assertNotIn(private, report)
 
         listed = self.shell("rm glm-agent-drills.txt; glm-agent drill all --dry-run && test ! -e glm-agent-drills.txt")
-        self.assertEqual(re.findall(r"^\d+\. ([\w-]+)", listed, re.M), re.findall(r"^===== ((?:kill|freeze)-\w+)", report, re.M))
+        self.assertEqual(re.findall(r"^\d+\. ([\w-]+)", listed, re.M),
+                         re.findall(r"^===== ((?:kill|freeze)-\w+)", report, re.M))
 
-        failed = self.shell("glm-agent drill all --for 2 --timeout 1s --output failed.txt; test $? = 1 && grep ===== failed.txt")
+        failed = self.shell(
+            "glm-agent drill all --for 2 --timeout 1s --output failed.txt; test $? = 1 && grep ===== failed.txt")
         self.assertEqual(re.findall(r"===== (?:kill|freeze)-\w+", failed), ["===== freeze-agent"])
 
     def follow(self, page):
@@ -116,7 +121,8 @@ class Pages(unittest.TestCase):
         self.cluster.start()
         self.cluster.wait_until_ready()
         for node in self.cluster.nodes:
-            wait_for(node, lambda: node.glm("status", "--confirmed", check=False).returncode == 0, details=node.log.read_text)
+            wait_for(node, lambda: node.glm("status", "--confirmed", check=False).returncode == 0,
+                     details=node.log.read_text)
 
     def end_agents(self):
         for node in self.cluster.nodes:
@@ -127,9 +133,10 @@ class Pages(unittest.TestCase):
         """Runs a command in a terminal, whose operator answers a question with yes. Returns the output."""
         operator, terminal = pty.openpty()
         os.write(operator, b"yes\n")
-        environment = os.environ | {"PATH": f"{self.home}:{os.environ['PATH']}", "GLM_AGENT_SOCKET": self.cluster[1].socket}
-        process = subprocess.Popen(["timeout", "600", "bash", "-c", f"set -o pipefail; {command}"], cwd=self.home, env=environment,
-                                   stdin=terminal, stdout=terminal, stderr=terminal)
+        environment = os.environ | {"PATH": f"{self.home}:{os.environ['PATH']}",
+                                    "GLM_AGENT_SOCKET": self.cluster[1].socket}
+        process = subprocess.Popen(["timeout", "600", "bash", "-c", f"set -o pipefail; {command}"], cwd=self.home,
+                                   env=environment, stdin=terminal, stdout=terminal, stderr=terminal)
         os.close(terminal)
         output = b""
         # Linux reports the end of a terminal's output as an error.

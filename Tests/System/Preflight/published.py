@@ -34,7 +34,8 @@ def agent(*words):
 
 def render(profile, *options):
     nodes = ",".join(f"10.{group}.0.{node}" for group in (1, 2, 3) for node in (1, 2))
-    result = agent("render", profile, "--nodes", nodes, "--interface", "IFACE", "--model", "/path/to/model-weights", "--json", *options)
+    result = agent("render", profile, "--nodes", nodes, "--interface", "IFACE", "--model", "/path/to/model-weights",
+                   "--json", *options)
     if result.returncode:
         sys.exit(result.stderr)
     return json.loads(result.stdout)
@@ -61,7 +62,8 @@ def faults():
     installed, real = parse_argv.parser()
     recorded = parse_argv.recorded()
     if recorded.get(installed) != sorted(parse_argv.grammar(real)):
-        yield f"the recorded arguments of SGLang {installed} differ from its parser; see Tests/System/Preflight/README.md"
+        yield (f"the recorded arguments of SGLang {installed} differ from its parser; "
+               "see Tests/System/Preflight/README.md")
     parsers = {version: parse_argv.known(lines) for version, lines in recorded.items()} | {installed: real}
     for row in json.loads(agent("profiles", "--json").stdout)["profiles"]:
         profile = row["name"]

@@ -131,8 +131,9 @@ def large_model():
 
 
 def launch_gate():
-    """The host cache is too large, so that no engine starts even with an intact model. The real SGLang has the version of a
-    vendor's build. The preflight reaches the model only if the parser has led to a new name for --cuda-graph-bs."""
+    """The host cache is too large, so that no engine starts even with an intact model. The real SGLang has the version
+    of a vendor's build. The preflight reaches the model only if the parser has led to a new name for
+    --cuda-graph-bs."""
     unknown = (GPT2 / "config.json").read_bytes().replace(b'"gpt2"', b'"of_tomorrow"')
     with model({"config.json": unknown}) as directory, Cluster(Loopback(1)) as cluster:
         wheel = cluster.directory / "packages/sglang-0.0.0.dev7.dist-info"
@@ -143,11 +144,13 @@ def launch_gate():
             "command": [sys.executable, "-m", "sglang.launch_server"],
             "environment": {"http_proxy": "http://127.0.0.1:9", "no_proxy": "", "NO_PROXY": "",
                             "PYTHONPATH": f"{wheel.parent}:{{inherited}}"},
-            "arguments": {"--model-path": "{model}", "--host": "{address}", "--port": "{http_port}", "--cuda-graph-bs": 8,
+            "arguments": {"--model-path": "{model}", "--host": "{address}", "--port": "{http_port}",
+                          "--cuda-graph-bs": 8,
                           "--enable-metrics": True, "--enable-hierarchical-cache": True, "--hicache-size": 99999},
             "roles": {"mixed": {"groups": 1, "nodes": 1, "devices": 1, "ports": {"http": 18000}}}}))
         node = cluster[1]
-        node.start(engine="sglang", model_path=str(directory), launch_gate="check", ascend_environment="inherit", profile_file=str(profile))
+        node.start(engine="sglang", model_path=str(directory), launch_gate="check", ascend_environment="inherit",
+                   profile_file=str(profile))
         wait_for("the agent", node.status, details=node.log.read_text)
 
         def obstacles():

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """firewall.py ENGINE attacks a cluster with `firewall: apply`.
 
-A mixed group has two of three nodes. A fourth host is trusted, and the test itself is a stranger. `ss` tells which ports listen.
+A mixed group has two of three nodes. A fourth host is trusted, and the test itself is a stranger. `ss` tells which
+ports listen.
 """
 
 import contextlib
@@ -142,7 +143,8 @@ def expect_service_without_router(target):
 
 def main(engine):
     trusted = [f"{Network.subnet}.{TRUSTED}/32"]
-    with Target(ENGINES[engine](), "mixed", spares=1, is_tiny=True, firewall="apply", firewall_trusted=trusted) as target:
+    with Target(ENGINES[engine](), "mixed", spares=1, is_tiny=True, firewall="apply",
+                firewall_trusted=trusted) as target:
         run("ip", "address", "add", "fd00::fe/64", "dev", "bridge", "nodad")
         for node in (1, 2):
             target.run(node, "ip", "address", "add", f"fd00::{node}/64", "dev", "eth0", "nodad")
@@ -153,7 +155,8 @@ def main(engine):
         target.start()
 
         def expect_service():
-            wait_for("the right answer", lambda: not chat(target.url, question).error, details=lambda: chat(target.url, question).error)
+            wait_for("the right answer", lambda: not chat(target.url, question).error,
+                     details=lambda: chat(target.url, question).error)
             expect("generation", target.group("mixed-0")["generation"], 1)
 
         # The stranger also tries during the load, when the engines open their ports.

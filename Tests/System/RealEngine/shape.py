@@ -84,7 +84,8 @@ def chat_for(seconds, service, question):
 def check_answers(service):
     """Two chats in a row reach both DP ranks. The long prompt needs several passes of the pipeline."""
     for url in service.url, *(router["url"] for router in service.status()["routers"]):
-        expect(f"errors of two chats at {url}", [chat(url, service.engine.question(6, 24)).error for _ in range(2)], [None, None])
+        expect(f"errors of two chats at {url}", [chat(url, service.engine.question(6, 24)).error for _ in range(2)],
+               [None, None])
     expect("error of a long prompt", chat(service.url, service.engine.question(2000, 24)).error, None)
 
 
@@ -92,7 +93,8 @@ def check_start(service):
     for shard in FIRST_MASTERS:
         expect_lines(service, shard, START_LINES)
     for shard, ranks in ("prefill-0.g1.r1", "PP1"), ("decode-0.g1.r1", "DP1 TP1"):
-        expect(f"schedulers of {shard}", [found["ranks"] for found in record_of(service, shard, "schedulers")["schedulers"]], [ranks])
+        expect(f"schedulers of {shard}",
+               [found["ranks"] for found in record_of(service, shard, "schedulers")["schedulers"]], [ranks])
     expect("routers", len(service.status()["routers"]), 2)
     for path, codes in ENDPOINTS.items():
         expect(path, (ask(DECODE + path)[0], ask(DECODE_RANK_1 + path)[0]), codes)
@@ -105,10 +107,12 @@ def complaints(service):
         return json.loads(service.glm(command, "--json", check=False).stdout)
 
     status, stage = ask_for("status"), ask_for("top")["bottleneck"]
-    found = status["reasons"] + status["notes"] + ask_for("why")["problems"] + ([stage["sentence"]] if stage["stage"] else [])
+    found = status["reasons"] + status["notes"] + ask_for("why")["problems"] + (
+        [stage["sentence"]] if stage["stage"] else [])
     # The warnings of the doctor are about this machine, which is no NPU node. The rehearsal engine has no weights.
     excused = [12] if isinstance(service.engine, Rehearsal) else []
-    found += [finding for finding in ask_for("doctor")["findings"] if finding["severity"] == "error" and finding["check"] not in excused]
+    found += [finding for finding in ask_for("doctor")["findings"] if finding["severity"] == "error"
+              and finding["check"] not in excused]
     return found + ALERTING.findall(service.nodes[0].get("/metrics"))
 
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """signs.py ENGINE records the signs of health under each fault, and compares them with signs.txt.
 
-Both engines must give that file. With UPDATE_GOLDEN=1, SGLang writes it. The agents are killed first, so they repair nothing.
-The engine `sglang-0.5` has its own file, signs-0.5.txt.
+Both engines must give that file. With UPDATE_GOLDEN=1, SGLang writes it. The agents are killed first, so they repair
+nothing. The engine `sglang-0.5` has its own file, signs-0.5.txt.
 """
 
 import collections
@@ -29,7 +29,8 @@ TOKENS, TOKEN_SECONDS, HEALTH_SECONDS, PASS_SECONDS = 16, 0.25, 6, 24
 SETTLE_SECONDS, WINDOW_SECONDS, TIMEOUT_SECONDS = 10, 8, 24
 PROGRESS = ["time_to_first_token_seconds_count", "realtime_tokens_total"]
 ENDS = ["num_requests_total", "num_aborted_requests_total", "num_transfer_failed_reqs_total"]
-PROCESSES = ["decode-0/0/detokenizer", "decode-0/0/data_parallel_controller", "decode-0/0/scheduler", "decode-0/1/scheduler"]
+PROCESSES = ["decode-0/0/detokenizer", "decode-0/0/data_parallel_controller", "decode-0/0/scheduler",
+             "decode-0/1/scheduler"]
 
 
 def text_of(url):
@@ -53,14 +54,16 @@ class Observer:
         print(f"    {line}", flush=True)
 
     def loads(self):
-        return {f"{role} DP{rank['dp_rank']}": rank for role, url in self.urls.items() for rank in json.loads(text_of(f"{url}/v1/loads"))["loads"]}
+        return {f"{role} DP{rank['dp_rank']}": rank for role, url in self.urls.items()
+                for rank in json.loads(text_of(f"{url}/v1/loads"))["loads"]}
 
     def counters(self):
         found = collections.Counter()
         for page, url in self.pages.items():
             for name, labels, value in re.findall(r"^sglang:(\w+)\{(.*)\} (\S+)", text_of(f"{url}/metrics"), re.M):
                 if name in PROGRESS + ENDS:
-                    found[page, name + "".join(f" DP{rank}" for rank in re.findall(r'\bdp_rank="(\d+)"', labels))] += float(value)
+                    found[page, name + "".join(f" DP{rank}"
+                                               for rank in re.findall(r'\bdp_rank="(\d+)"', labels))] += float(value)
         return found
 
     def health(self):
@@ -88,7 +91,8 @@ class Observer:
             self.say(f"  /v1/loads of {rank}: {change(loads[rank], load, only_progress)}")
 
     def observe(self, name, steps="", only_progress=False):
-        """Begins a fault under traffic, lets the earlier chats end, and records what changes in one window. Returns its last counters."""
+        """Begins a fault under traffic, lets the earlier chats end, and records what changes in one window. Returns its
+        last counters."""
         self.say(f"{name}:")
         with Client(self.service.url, [self.question], pause=1.5, timeout=TIMEOUT_SECONDS) as client:
             time.sleep(2)
@@ -106,12 +110,14 @@ class Observer:
 
     def recover(self, steps):
         self.steps.perform(steps)
-        wait_for("right answers", lambda: not any(chat(self.service.url, self.question, timeout=20).error for _ in range(2)), 240)
+        wait_for("right answers",
+                 lambda: not any(chat(self.service.url, self.question, timeout=20).error for _ in range(2)), 240)
 
     def generate(self, dp_rank):
         """The status and the document of decode for a request that passes no router."""
-        request = {"text": self.question.prompt, "sampling_params": {"max_new_tokens": 4, "temperature": 0}, "bootstrap_port": 8998,
-                   "bootstrap_host": self.service.find("prefill-0/0")[0].address, "bootstrap_room": random.getrandbits(62)}
+        request = {"text": self.question.prompt, "sampling_params": {"max_new_tokens": 4, "temperature": 0},
+                   "bootstrap_port": 8998, "bootstrap_host": self.service.find("prefill-0/0")[0].address,
+                   "bootstrap_room": random.getrandbits(62)}
         with concurrent.futures.ThreadPoolExecutor() as pool:
             pool.submit(ask, f"{self.urls['prefill']}/generate", request)
             status, text = ask(f"{self.urls['decode']}/generate", request | {"routed_dp_rank": dp_rank})
@@ -145,7 +151,8 @@ class OldObserver(Observer):
 
 
 def change(before, after, only_progress=False):
-    """Whether the snapshot of a rank was renewed, and whether its work goes on. A rank without work may have requests that wait."""
+    """Whether the snapshot of a rank was renewed, and whether its work goes on. A rank without work may have requests
+    that wait."""
     def work(load):
         return load["total_prefill_uncached_tokens"], (load.get("decode_moments") or [0])[0]
 
@@ -153,7 +160,8 @@ def change(before, after, only_progress=False):
         return "old"
     if work(before) != work(after):
         return "fresh, works"
-    queues = [name for name, count in sorted(after["disaggregation"].items()) if name.endswith("_queue_reqs") and count > 1]
+    queues = [name for name, count in sorted(after["disaggregation"].items()) if name.endswith("_queue_reqs")
+              and count > 1]
     return ", ".join(["fresh, no work", *([] if only_progress else queues)])
 
 
@@ -215,7 +223,8 @@ def record_lasting_faults(observer):
     right = [observer.generate(rank)[1] for rank in (0, 1)]
     expect("routed_dp_rank chooses the rank", [answer["meta_info"]["dp_rank"] for answer in right], [0, 1])
     steps.fail_write("prefill-0")
-    observer.say(f"status of DP1, DP1 and DP0 after one failed write: {[observer.generate(rank)[0] for rank in (1, 1, 0)]}")
+    observer.say(
+        f"status of DP1, DP1 and DP0 after one failed write: {[observer.generate(rank)[0] for rank in (1, 1, 0)]}")
     log = (observer.service.shard("prefill-0.g1.r0") / "log/engine.log").read_text()
     observer.say(f"prefill logs the failed session: {bool(re.search(r'Session [0-9.:_]+ failed', log))}")
     observer.observe("DP1 is banned")
@@ -232,9 +241,11 @@ def signs_of(engine, recording):
         service.set_times(load=0, token=TOKEN_SECONDS, prefill=PASS_SECONDS / PASS_TOKENS)
         service.settings["overrides"]["environment"]["SGLANG_HEALTH_CHECK_TIMEOUT"] = HEALTH_SECONDS
         # The ban of a decode rank must last.
-        service.settings["overrides"]["roles"] = {"prefill": {"environment": {"SGLANG_FAILED_SESSION_IDLE_TIMEOUT_S": 600}}}
+        service.settings["overrides"]["roles"] = {
+            "prefill": {"environment": {"SGLANG_FAILED_SESSION_IDLE_TIMEOUT_S": 600}}}
         # The routers must pass every request to the engines, and send none of their own.
-        service.settings["overrides"]["router"] = {"arguments": {"--health-check-interval-secs": 3600, "--disable-circuit-breaker": True}}
+        service.settings["overrides"]["router"] = {
+            "arguments": {"--health-check-interval-secs": 3600, "--disable-circuit-breaker": True}}
         service.form()
         observer = (OldObserver if engine.is_old else Observer)(service)
         observer.steps.kill_agents()

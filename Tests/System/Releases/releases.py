@@ -17,7 +17,8 @@ import sys
 from lab import PROGRAM, ROOT, Cluster, Loopback, isolate, run, wait_for, write
 
 RELEASES = ROOT / "Tests/Support/Releases"
-# The state has paths, addresses and a hash of the machine's ID. So each run has the same ones, in namespaces of its own.
+# The state has paths, addresses and a hash of the machine's ID. So each run has the same ones, in namespaces of its
+# own.
 SITE, COPY = pathlib.Path("/run/site"), pathlib.Path("/run/program")
 ORDERS = ["drill kill-shard decode-0/1 --yes", "restart prefill-0 --yes", "drain node-4 --yes"]
 QUESTIONS = ["deployment --history", "deployment", "events --restarts", "events"]
@@ -58,15 +59,18 @@ def record():
             cluster.glm(*words.split())
         told = answers(cluster)
         # The copy is what a power failure leaves.
-        shutil.copytree(SITE, release / "site", ignore=shutil.ignore_patterns("*.sock", "*.log", "lock", "changed.yaml"))
+        shutil.copytree(SITE, release / "site",
+                        ignore=shutil.ignore_patterns("*.sock", "*.log", "lock", "changed.yaml"))
     (release / "answers.json").write_text(json.dumps(told, indent=1) + "\n")
     vectors = [{key: vector[key] for key in ("name", "rule", "hex")}
-               for file in sorted(ROOT.glob("Protocols/vectors/wire/*.json")) for vector in json.loads(file.read_text())]
+               for file in sorted(ROOT.glob("Protocols/vectors/wire/*.json"))
+               for vector in json.loads(file.read_text())]
     (release / "messages.json").write_text("[\n" + ",\n".join(map(json.dumps, vectors)) + "\n]\n")
 
 
 def differences(old, new, place):
-    """What the old document has and the new one lacks. Objects may have more members, and lists more elements at their end."""
+    """What the old document has and the new one lacks. Objects may have more members, and lists more elements at their
+    end."""
     if isinstance(old, dict) and isinstance(new, dict):
         return [line for key in old for line in differences(old[key], new.get(key), f"{place}.{key}")]
     if isinstance(old, list) and isinstance(new, list) and len(old) <= len(new):
@@ -100,7 +104,8 @@ def check(release):
         start(cluster, [["run", "--with-input", "--config", file] for file in files])
         told = answers(cluster)
     if is_refused:
-        print(f"    the state of {release.name} is refused and stays as it is; after the printed steps, the cluster serves")
+        print(f"    the state of {release.name} is refused and stays as it is; after the printed steps, "
+              "the cluster serves")
         return True
     found = differences(json.loads((release / "answers.json").read_text()), told, release.name)
     print("\n".join(found) or f"    the cluster of {release.name} serves again, and remembers its past")

@@ -25,10 +25,7 @@ struct AgreedLog {
     private var proposals: UInt64 = 0
 
     /// The log of `node-1`, the leader of a cluster with four nodes. `edit` changes the text of the profile.
-    init(
-        _ shape: Shape = .onePrefill, engine: EngineKind = .rehearsal,
-        edit: (String) -> String = { $0 }
-    ) throws {
+    init(_ shape: Shape = .onePrefill, engine: EngineKind = .rehearsal, edit: (String) -> String = { $0 }) throws {
         let scenario = try SimulationConfiguration.scenario(
             seed: 1, profileName: shape.rawValue, nodeCount: 4, asPublished: true)
         let nodes = (1...4).map {
@@ -66,18 +63,15 @@ struct AgreedLog {
     /// The input of a part on a node that has applied the same log and does not lead.
     var viewOfFollower: NodeView {
         let follower = Raft(
-            configuration: .standard, local: configuration.local, bootstrap: nil,
-            restored: .empty, seed: 1, at: now)
+            configuration: .standard, local: configuration.local, bootstrap: nil, restored: .empty, seed: 1, at: now)
         return NodeView(
-            configuration: configuration, agreed: applied, consensus: follower, nodes: present,
-            at: now, wall: wall)
+            configuration: configuration, agreed: applied, consensus: follower, nodes: present, at: now, wall: wall)
     }
 
     /// All nodes in the file are present.
     private var present: KnownNodes {
         let roster = applied.state.roster
-        let contacts = Contacts(
-            file: configuration.nodes, roster: roster, update: nil, participants: [])
+        let contacts = Contacts(file: configuration.nodes, roster: roster, update: nil, participants: [])
         let members = contacts.names.map { node in
             Member(node: node, state: .alive, incarnation: Incarnation(1), since: .zero)
         }

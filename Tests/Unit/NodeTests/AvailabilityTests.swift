@@ -11,9 +11,7 @@ import Testing
 @testable import Simulation
 
 @Suite struct AvailabilityTests {
-    private func settled(
-        _ shape: Shape = .onePrefill, nodes: Int = 4, hangChance: Double? = nil
-    ) throws -> Cluster {
+    private func settled(_ shape: Shape = .onePrefill, nodes: Int = 4, hangChance: Double? = nil) throws -> Cluster {
         var cluster = try Cluster(shape, nodes: nodes) {
             if let hangChance { $0.hangChance = hangChance }
         }
@@ -36,9 +34,7 @@ import Testing
     }
 
     @Test(arguments: [[0], [1], [2], [3], [0, 1, 2, 3]])
-    func `a restarted agent never reports a serving engine as down`(
-        agents: [Int]
-    ) throws {
+    func `a restarted agent never reports a serving engine as down`(agents: [Int]) throws {
         var cluster = try settled()
         cluster.pass(.seconds(3))
         for agent in agents { cluster.simulation.crashAgent(agent) }
@@ -80,13 +76,10 @@ import Testing
         #expect(!decode.why.contains("the engine answers"), "\(decode.why)")
         #expect(decode.why.contains(" ago, not checked now"), "\(decode.why)")
         let own = try cluster.group("prefill-0", by: last)
-        #expect(
-            own.availability.serving == true, "its rank 0 is here, and is asked by its own agent")
+        #expect(own.availability.serving == true, "its rank 0 is here, and is asked by its own agent")
     }
 
-    @Test func `every node shows a rank without an agent as unwatched, even without a quorum`()
-        throws
-    {
+    @Test func `every node shows a rank without an agent as unwatched, even without a quorum`() throws {
         var cluster = try settled(nodes: 5)
         let decode = try cluster.nodes(of: "decode-0")
         let left = try [cluster.nodes(of: "prefill-0")[0], decode[0]]
@@ -129,10 +122,8 @@ import Testing
         let other = try #require(processes.first { $0.shard.rank.value == 1 })
         cluster.simulation.wedge(cluster.index(master.node), master.shard)
         let seen = SchedulerReport(
-            expected: 16, running: 16, ended: [], endedAt: nil,
-            blocked: BlockedProcesses(stopped: [.init(77)]))
-        cluster.simulation.give(
-            .shard(other.shard, .schedulers(seen)), to: cluster.index(other.node))
+            expected: 16, running: 16, ended: [], endedAt: nil, blocked: BlockedProcesses(stopped: [.init(77)]))
+        cluster.simulation.give(.shard(other.shard, .schedulers(seen)), to: cluster.index(other.node))
         cluster.wait(.seconds(120)) { (try? $0.group("decode-0", by: 0).lastFailure) != nil }
         let failure = try #require(cluster.group("decode-0", by: 0).lastFailure)
         #expect(failure.rank == 1 && failure.node == other.node)
@@ -148,8 +139,7 @@ import Testing
             cluster.settle()
             cluster.pass(.seconds(3))
             let groups = ["decode-0", "prefill-0"]
-            let group = try #require(
-                groups.first { try cluster.nodes(of: $0)[0] != cluster.leader })
+            let group = try #require(groups.first { try cluster.nodes(of: $0)[0] != cluster.leader })
             let last = try cluster.nodes(of: group)[0]
             let others = cluster.indices.filter { $0 != last }
             for index in others { cluster.simulation.crashAgent(index) }
@@ -158,8 +148,7 @@ import Testing
             for index in others { cluster.simulation.startAgent(index) }
             // This is the first moment with a leader, which has not sent its view yet.
             let limit = cluster.simulation.now + .seconds(20)
-            while try cluster.machine(last).consensus.leader == nil, cluster.simulation.now < limit
-            {
+            while try cluster.machine(last).consensus.leader == nil, cluster.simulation.now < limit {
                 cluster.pass(.microseconds(200))
             }
             roles.insert(try cluster.machine(last).consensus.role)
@@ -185,8 +174,7 @@ import Testing
     @Test func `a lost scheduler and a lost node are explained with a remedy`() throws {
         // The remaining ranks log nothing about the loss.
         var cluster = try settled(hangChance: 1)
-        let other = try #require(
-            cluster.processes(of: "prefill-0").first { $0.shard.rank.value == 1 })
+        let other = try #require(cluster.processes(of: "prefill-0").first { $0.shard.rank.value == 1 })
         let index = cluster.index(other.node)
         let wall = cluster.simulation.wall(of: index)
         let seen = SchedulerReport(
@@ -238,9 +226,7 @@ import Testing
         }
     }
 
-    @Test func `while a group waits for a lost node, the status names the spare for its rank`()
-        throws
-    {
+    @Test func `while a group waits for a lost node, the status names the spare for its rank`() throws {
         var cluster = try settled(nodes: 5, hangChance: 1)
         let spare = cluster.spare
         let lost = try cluster.nodes(of: "decode-0")[0]

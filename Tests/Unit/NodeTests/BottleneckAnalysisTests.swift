@@ -8,8 +8,7 @@ import Testing
 @Suite struct BottleneckAnalysisTests {
     private typealias Changes = [SGLang.Metric: Double]
 
-    private static let published = TrafficStatus.Targets(
-        timeToFirstTokenSeconds: 5, timePerTokenSeconds: 0.05)
+    private static let published = TrafficStatus.Targets(timeToFirstTokenSeconds: 5, timePerTokenSeconds: 0.05)
     private static let prefill: Changes = [
         .requests: 1, .queueSeconds: 0.5, .prefillSeconds: 2, .transferSeconds: 0.1,
     ]
@@ -28,9 +27,7 @@ import Testing
         return GroupMetrics(name: GroupName("\(role)-0"), role: role, result: .success(metrics))
     }
 
-    private static func pair(prefill changes: Changes = [:], _ ofDecode: Changes...)
-        -> [GroupMetrics]
-    {
+    private static func pair(prefill changes: Changes = [:], _ ofDecode: Changes...) -> [GroupMetrics] {
         [group(.prefill, [prefill, changes]), group(.decode, [decode] + ofDecode)]
     }
 
@@ -71,10 +68,7 @@ import Testing
             "decode decode"
         ),
         ("a full cache", pair(noRoom, [.cacheUsage: 0.95]), "memory decode_queue"),
-        (
-            "no room for a second prompt", pair(noRoom, [.running: 1, .awaitingCache: 0]),
-            "memory decode_queue"
-        ),
+        ("no room for a second prompt", pair(noRoom, [.running: 1, .awaitingCache: 0]), "memory decode_queue"),
         ("retractions", pair(noRoom, [.retractions: 0.1]), "memory decode_queue"),
         (
             "a full cache and slow tokens",
@@ -88,10 +82,7 @@ import Testing
         ),
         ("mixed and healthy", mixed(), "none"),
         ("mixed with a queue", mixed(late, [.queueSeconds: 20]), "prefill prefill_queue"),
-        (
-            "mixed with a full cache", mixed(late, [.queueSeconds: 20, .cacheUsage: 0.95]),
-            "memory prefill_queue"
-        ),
+        ("mixed with a full cache", mixed(late, [.queueSeconds: 20, .cacheUsage: 0.95]), "memory prefill_queue"),
         ("only probes", [group(.mixed, [[.prefillSeconds: 0.1, .running: 1]])], "idle"),
         ("no token arrives", [group(.mixed, [[.running: 5]])], "unknown"),
         ("a group without metrics", pair() + lacking(.off), "unknown"),

@@ -60,9 +60,7 @@ struct Cluster {
     // MARK: - Time
 
     /// Continues until everything serves.
-    mutating func settle(
-        within limit: Duration = .seconds(60), sourceLocation: SourceLocation = #_sourceLocation
-    ) {
+    mutating func settle(within limit: Duration = .seconds(60), sourceLocation: SourceLocation = #_sourceLocation) {
         let converged = simulation.advance(upTo: limit) { $0.hasConverged }
         #expect(converged, "\(simulation.missing)\n\(story)", sourceLocation: sourceLocation)
         #expect(simulation.invariants.violation == nil, sourceLocation: sourceLocation)
@@ -174,8 +172,7 @@ struct Cluster {
     // MARK: - Actions
 
     mutating func killShard(_ group: String, rank: Int) throws {
-        let victim = try #require(
-            processes(of: group).first { $0.shard.rank.value == rank }, "\(story)")
+        let victim = try #require(processes(of: group).first { $0.shard.rank.value == rank }, "\(story)")
         let host = index(victim.node)
         simulation.after(.zero) { $0.engineEnds(host, victim.shard, .signal(9)) }
     }

@@ -10,14 +10,11 @@ import Testing
 @testable import Simulation
 
 @Suite struct ClusterEventTests {
-    private func events(
-        _ kind: ClusterEvent.Kind, _ cluster: Cluster, by index: Int
-    ) throws -> [ClusterEvent] {
+    private func events(_ kind: ClusterEvent.Kind, _ cluster: Cluster, by index: Int) throws -> [ClusterEvent] {
         try cluster.machine(index).state.events.filter { $0.kind == kind }
     }
 
-    @Test func `the leader, nodes and groups are each recorded once, and then nothing more`() throws
-    {
+    @Test func `the leader, nodes and groups are each recorded once, and then nothing more`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         cluster.pass(.seconds(2))
@@ -31,8 +28,7 @@ import Testing
         #expect(try cluster.machine(leader).state.present.count == 4)
         #expect(try events(.lost, cluster, by: leader).isEmpty)
         let ready = try events(.ready, cluster, by: leader)
-        #expect(
-            ready.compactMap(\.group?.name).sorted() == ["decode-0", "prefill-0", "router"])
+        #expect(ready.compactMap(\.group?.name).sorted() == ["decode-0", "prefill-0", "router"])
         #expect(ready.allSatisfy { $0.generation?.value == 1 })
         cluster.pass(.seconds(60))
         #expect(try cluster.machine(leader).state.events == eventsBefore)

@@ -40,14 +40,12 @@ import WireProtocol
 
     private mutating func report(from nodes: [ConfiguredNode]) {
         for node in nodes.map(\.node) {
-            let report = NodeReport(
-                node: node, applied: log.applied.index, shards: [])
+            let report = NodeReport(node: node, applied: log.applied.index, shards: [])
             controller.cluster.receive(.report(report), from: node, at: log.now)
         }
     }
 
-    @Test mutating func `a new leader proposes nothing before it has applied an entry of its term`()
-    {
+    @Test mutating func `a new leader proposes nothing before it has applied an entry of its term`() {
         controller = Controller(log.view, term: log.consensus.term.next, seed: 1)
         #expect(controller.step(.tick, seeing: view).isEmpty)
     }
@@ -63,22 +61,17 @@ import WireProtocol
         #expect(log.applied.state.plan != nil)
     }
 
-    @Test mutating func `a launch waits until the nodes of the last generation know its end`()
-        throws
-    {
+    @Test mutating func `a launch waits until the nodes of the last generation know its end`() throws {
         let group = try #require(log.plan().group(Role.decode.group(0)))
         log.commit { $0.launch(group, $1) }
         report(from: log.configuration.nodes)
         log.commit { $0.end(InstanceID(group.name, Generation(1)), EndCause(.restarted), $1) }
         settle()
 
-        #expect(
-            controller.publisher.shownView?[group.name]?.reason
-                == .waits(.staleReport(group.nodes[0])))
+        #expect(controller.publisher.shownView?[group.name]?.reason == .waits(.staleReport(group.nodes[0])))
     }
 
-    @Test mutating func `a plan with a host name is not proposed, and the status says why`() throws
-    {
+    @Test mutating func `a plan with a host name is not proposed, and the status says why`() throws {
         log = try AgreedLog { $0.replacing("127.0.0.1", with: "localhost") }
         report(from: log.configuration.nodes)
         settle()
@@ -86,8 +79,7 @@ import WireProtocol
         #expect(controller.planWait?.text.hasSuffix("`router.host` is an IP address") == true)
     }
 
-    @Test mutating func `a full roster takes no new node, but a member still gets a token`() throws
-    {
+    @Test mutating func `a full roster takes no new node, but a member still gets a token`() throws {
         let others = (5...10_000).map {
             ConfiguredNode(node: NodeID("node-\($0)"), address: "10.1.\($0 / 256).\($0 % 256)")
         }
@@ -102,9 +94,7 @@ import WireProtocol
     }
 
     /// Otherwise the node would not learn that the generation has ended, and could start its rank again.
-    @Test mutating func `a removed node stays in the log while a running group has a rank on it`()
-        throws
-    {
+    @Test mutating func `a removed node stays in the log while a running group has a rank on it`() throws {
         let node = NodeID("node-4")
         log.agree(roster: log.configuration.nodes)
         log.change(.record)
@@ -116,8 +106,7 @@ import WireProtocol
         }
         func removes() -> Bool {
             var (roster, steps) = (RosterUpdater(), StepQueue())
-            roster.step(
-                ClusterKnowledge(log.view, term: log.consensus.term), steps: &steps)
+            roster.step(ClusterKnowledge(log.view, term: log.consensus.term), steps: &steps)
             return steps.take().contains {
                 if case .change(.remove(node)) = $0 { true } else { false }
             }

@@ -20,8 +20,7 @@ import WireProtocol
     private func pause(_ cluster: Cluster, _ group: String) throws -> Duration {
         let events = try events(cluster, of: group)
         let ended = try #require(events.first { $0.kind == .ended })
-        let launched = try #require(
-            events.first { $0.kind == .launched && $0.generation == Generation(2) })
+        let launched = try #require(events.first { $0.kind == .launched && $0.generation == Generation(2) })
         return launched.time - ended.time
     }
 
@@ -38,8 +37,7 @@ import WireProtocol
         for name in ["prefill-1", "decode-0"] {
             let told = try events(cluster, of: name)
             let ended = try #require(told.first { $0.kind == .ended })
-            #expect(
-                ended.text == "shares the transfer store of prefill-0, whose generation 1 ended")
+            #expect(ended.text == "shares the transfer store of prefill-0, whose generation 1 ended")
             #expect(ended.sequence < launched.sequence, "none knew the old store any more")
             let again = try #require(told.last { $0.kind == .launched })
             #expect(again.sequence > launched.sequence)
@@ -59,9 +57,7 @@ import WireProtocol
         #expect(cluster.processes(outside: "prefill-3") == others)
     }
 
-    @Test func `the preview of a restart of the store's owner names the groups that restart too`()
-        throws
-    {
+    @Test func `the preview of a restart of the store's owner names the groups that restart too`() throws {
         var cluster = try Cluster(.twoPrefills, nodes: 6) { $0.sharesStore() }
         cluster.settle()
         let order = Order.restart(GroupName("prefill-0"))
@@ -75,9 +71,7 @@ import WireProtocol
         cluster.settle()
     }
 
-    @Test func `groups keep running while the store's owner is stopped, and restart with it`()
-        throws
-    {
+    @Test func `groups keep running while the store's owner is stopped, and restart with it`() throws {
         var cluster = try Cluster(.twoPrefills, nodes: 6) { $0.sharesStore() }
         cluster.settle()
         let others = cluster.processes(outside: "prefill-0")
@@ -131,11 +125,9 @@ import WireProtocol
             $0.sharesStore()
         }
         cluster.settle()
-        let serves = try #require(
-            events(cluster, of: "store").first { $0.kind == .ready }, "the store serves")
+        let serves = try #require(events(cluster, of: "store").first { $0.kind == .ready }, "the store serves")
         for name in ["prefill-0", "decode-0"] {
-            let launched = try #require(
-                events(cluster, of: name).first { $0.kind == .launched })
+            let launched = try #require(events(cluster, of: name).first { $0.kind == .launched })
             #expect(launched.sequence > serves.sequence, "\(name)")
         }
     }

@@ -21,18 +21,15 @@ import Testing
 
     /// Rank 1 logs a problem and ends.
     private func fail(_ kind: String, in cluster: inout Cluster) throws -> Int {
-        let process = try #require(
-            cluster.processes(of: "prefill-0").first { $0.shard.rank.value == 1 })
+        let process = try #require(cluster.processes(of: "prefill-0").first { $0.shard.rank.value == 1 })
         let index = cluster.index(process.node)
-        cluster.simulation.give(
-            .logFound(process.shard, [finding(kind, cluster, on: index)]), to: index)
+        cluster.simulation.give(.logFound(process.shard, [finding(kind, cluster, on: index)]), to: index)
         try cluster.killShard("prefill-0", rank: 1)
         return index
     }
 
     @Test(arguments: 1...6 as ClosedRange<UInt64>)
-    func `the end of a generation contains the diagnosis, whichever node leads`(seed: UInt64) throws
-    {
+    func `the end of a generation contains the diagnosis, whichever node leads`(seed: UInt64) throws {
         var cluster = try Cluster(.onePrefill, nodes: 4, seed: seed)
         cluster.settle()
         let index = try fail("npu-memory", in: &cluster)
@@ -52,18 +49,15 @@ import Testing
         // The other rank hangs, so its end takes seconds.
         var cluster = try Cluster(.onePrefill, nodes: 4) { $0.hangChance = 1 }
         cluster.settle()
-        let process = try #require(
-            cluster.processes(of: "prefill-0").first { $0.shard.rank.value == 1 })
+        let process = try #require(cluster.processes(of: "prefill-0").first { $0.shard.rank.value == 1 })
         let index = cluster.index(process.node)
         try cluster.killShard("prefill-0", rank: 1)
         cluster.wait { (try? $0.group("prefill-0", by: 0).lastFailure) != nil }
-        #expect(
-            try cluster.group("prefill-0", by: 0).lastFailure?.diagnosis?.kind == "process-killed")
+        #expect(try cluster.group("prefill-0", by: 0).lastFailure?.diagnosis?.kind == "process-killed")
         let late = finding("EI0016", cluster, on: index)
         let found = LogFinding(
             kind: late.kind, line: late.line,
-            time: TimeSpan(
-                earliest: late.time.earliest - 2_000_000, latest: late.time.latest - 2_000_000))
+            time: TimeSpan(earliest: late.time.earliest - 2_000_000, latest: late.time.latest - 2_000_000))
         cluster.simulation.give(.logFound(process.shard, [found]), to: index)
         cluster.wait {
             (try? $0.group("prefill-0", by: 0).lastFailure?.diagnosis?.kind) == "EI0016"
@@ -76,8 +70,7 @@ import Testing
     @Test func `a finding that arrives just before the next launch is not lost`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4) { $0.hangChance = 0 }
         cluster.settle()
-        let process = try #require(
-            cluster.processes(of: "decode-0").first { $0.shard.rank.value == 1 })
+        let process = try #require(cluster.processes(of: "decode-0").first { $0.shard.rank.value == 1 })
         let index = cluster.index(process.node)
         let found = finding("EI0016", cluster, on: index)
         try cluster.killShard("decode-0", rank: 1)
@@ -89,8 +82,7 @@ import Testing
         #expect(try cluster.group("decode-0", by: 0).lastFailure?.diagnosis?.kind == "EI0016")
     }
 
-    @Test func `if a node is lost, the diagnosis uses the findings of the reachable nodes`() throws
-    {
+    @Test func `if a node is lost, the diagnosis uses the findings of the reachable nodes`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 5)
         cluster.settle()
         let lost = try cluster.nodes(of: "decode-0")[1]
@@ -106,19 +98,15 @@ import Testing
     }
 
     @Test(arguments: ["peer-closed", "npu-memory"])
-    func `an unreachable node is the cause if the other rank only reports a lost peer`(
-        kind: String
-    ) throws {
+    func `an unreachable node is the cause if the other rank only reports a lost peer`(kind: String) throws {
         var cluster = try Cluster(.onePrefill, nodes: 5)
         cluster.settle()
         let ranks = try cluster.nodes(of: "decode-0")
-        let master = try #require(
-            cluster.processes(of: "decode-0").first { $0.shard.rank == .master })
+        let master = try #require(cluster.processes(of: "decode-0").first { $0.shard.rank == .master })
         let asked = try #require(cluster.indices.first { !ranks.contains($0) })
         cluster.simulation.crashAgent(ranks[1])
         cluster.pass(.seconds(3))
-        cluster.simulation.give(
-            .logFound(master.shard, [finding(kind, cluster, on: ranks[0])]), to: ranks[0])
+        cluster.simulation.give(.logFound(master.shard, [finding(kind, cluster, on: ranks[0])]), to: ranks[0])
         try cluster.killShard("decode-0", rank: 0)
         cluster.wait { (try? $0.group("decode-0", by: asked).lastFailure) != nil }
         let failure = try #require(cluster.group("decode-0", by: asked).lastFailure)
@@ -149,9 +137,7 @@ import Testing
             let inRank = try cluster.group("prefill-0", by: node).ranks.contains {
                 $0.why.contains("\(count == 1 ? "once" : "\(count) times"): KeyError: 7")
             }
-            #expect(
-                try cluster.status(node).noteTexts.contains { $0.contains("KeyError: 7") } == inRank
-            )
+            #expect(try cluster.status(node).noteTexts.contains { $0.contains("KeyError: 7") } == inRank)
             return inRank
         }
         #expect(try isShown(on: index) == isNote && isShown(on: leader) == isNote)
@@ -159,9 +145,7 @@ import Testing
         #expect(try !isShown(on: leader))
     }
 
-    @Test func `the errors from the time in which another group was away end with its repair`()
-        throws
-    {
+    @Test func `the errors from the time in which another group was away end with its repair`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         let process = try #require(cluster.processes(of: "prefill-0").first)
@@ -171,8 +155,7 @@ import Testing
         }
         cluster.pass(.seconds(2))
         let time = finding("exception", cluster, on: index).time
-        let found = LogFinding(
-            kind: "bootstrap-unreachable", line: "the transfer broke", time: time)
+        let found = LogFinding(kind: "bootstrap-unreachable", line: "the transfer broke", time: time)
         cluster.simulation.give(.logFound(process.shard, [found]), to: index)
         cluster.pass(.seconds(2))
         #expect(try isNoted())
@@ -211,10 +194,8 @@ import Testing
         let index = try fail("npu-memory", in: &cluster)
         cluster.wait { (try? $0.group("prefill-0", by: 0).generation) == 2 }
         cluster.settle()
-        let old = ShardID(
-            group: GroupName("prefill-0"), generation: Generation(1), rank: NodeRank(1))
-        cluster.simulation.give(
-            .logFound(old, [finding("EI0020", cluster, on: index)]), to: index)
+        let old = ShardID(group: GroupName("prefill-0"), generation: Generation(1), rank: NodeRank(1))
+        cluster.simulation.give(.logFound(old, [finding("EI0020", cluster, on: index)]), to: index)
         try cluster.killShard("prefill-0", rank: 0)
         cluster.wait { (try? $0.group("prefill-0", by: 0).lastFailure?.generation) == 2 }
         let told = try cluster.group("prefill-0", by: 0).lastFailure?.diagnosis

@@ -28,8 +28,7 @@ import WireProtocol
 
     private func roster(_ names: [String], serial: UInt64) -> Directory.Input {
         let nodes = names.map { ConfiguredNode(node: NodeID($0), address: "10.0.0.1") }
-        return .roster(
-            RosterUpdate(serial: serial, nodes: nodes, fences: []), from: NodeID("node-2"))
+        return .roster(RosterUpdate(serial: serial, nodes: nodes, fences: []), from: NodeID("node-2"))
     }
 
     @Test mutating func `the nodes come from the file until a roster is committed`() {
@@ -51,8 +50,7 @@ import WireProtocol
         log.agree(roster: log.configuration.nodes)
         log.commit { $0.identify([KeyedNode(node, key: NodeKey("old"))], $1) }
         let moved = ConfiguredNode(node: node, address: "10.9.9.9")
-        var update = RosterUpdate(
-            serial: 9, nodes: [log.configuration.nodes[0], moved], fences: [])
+        var update = RosterUpdate(serial: 9, nodes: [log.configuration.nodes[0], moved], fences: [])
         update.credentials = [node: Credential(key: NodeKey("new"))]
         for (wait, key) in [(.zero, "new"), (Turn.duration, "old"), (Turn.pause, "new")] {
             log.pass(wait)

@@ -9,20 +9,16 @@ import WireProtocol
 @testable import Node
 
 @Suite struct DoctorRoundTests {
-    private let facts = PeerAnswer.document(
-        of: NodeExamination(inventory: NodeInventory(), environment: []))
+    private let facts = PeerAnswer.document(of: NodeExamination(inventory: NodeInventory(), environment: []))
     private let one = NodeID("a")
     private let other = NodeID("b")
 
-    @Test func `the launch gate also tests ports that already serve, even for a group on one node`()
-    {
+    @Test func `the launch gate also tests ports that already serve, even for a group on one node`() {
         let store = DialTarget(node: other, endpoint: Endpoint(host: "10.0.0.1", port: 24670))
         let own = DialTarget(node: one, endpoint: Endpoint(host: "10.0.0.3", port: 8998))
-        var round = DoctorRound(
-            [one], .init(group: GroupName("decode-0"), served: [store, own]), clocksAhead: [:])
+        var round = DoctorRound([one], .init(group: GroupName("decode-0"), served: [store, own]), clocksAhead: [:])
         _ = round.next()
-        #expect(
-            round.next(after: [one: facts]).map(\.question) == [.reach(dials: [store], pings: [])])
+        #expect(round.next(after: [one: facts]).map(\.question) == [.reach(dials: [store], pings: [])])
         let dial = Dial(from: one, to: other, endpoint: store.endpoint, failure: "timed out")
         _ = round.next(after: [one: .document(of: Reachability(dials: [dial]))])
         let found = DoctorReport(of: round.examination).findings.filter {
@@ -68,8 +64,7 @@ import WireProtocol
     }
 
     @Test func `a silent node prevents the launch even if the hosts are not examined`() {
-        var round = DoctorRound(
-            [one], .init(group: GroupName("decode-0"), examinesHosts: false), clocksAhead: [:])
+        var round = DoctorRound([one], .init(group: GroupName("decode-0"), examinesHosts: false), clocksAhead: [:])
         #expect(round.next().map(\.question) == [.software(launchOf: GroupName("decode-0"))])
         #expect(round.next().isEmpty)
         #expect(round.examination.gate(accepting: []).map(\.effect) == [.blocks])

@@ -11,16 +11,12 @@ import WireProtocol
 @testable import Simulation
 
 @Suite struct DrainTests {
-    private func order(
-        _ cluster: inout Cluster, _ node: Int, _ kind: Cordon, of asked: Int
-    ) throws -> PeerAnswer {
+    private func order(_ cluster: inout Cluster, _ node: Int, _ kind: Cordon, of asked: Int) throws -> PeerAnswer {
         cluster.simulation.invariants.drains(NodeID(cluster.name(node)))
         return try cluster.ask(asked, .propose(.cordon(NodeID(cluster.name(node)), kind)))
     }
 
-    private func cordon(_ cluster: Cluster, _ node: Int, seenFrom index: Int) throws
-        -> ClusterStatus.Member.Cordon?
-    {
+    private func cordon(_ cluster: Cluster, _ node: Int, seenFrom index: Int) throws -> ClusterStatus.Member.Cordon? {
         try cluster.status(index).members.first { $0.node == cluster.name(node) }?.cordon
     }
 
@@ -43,22 +39,17 @@ import WireProtocol
         }
         let record = try cluster.machine(spare).state.restartHistory.last(of: GroupName("decode-0"))
         #expect(record?.isOrdered == true)
-        #expect(
-            record?.reason
-                == .drained(
-                    RankPlace(NodeRank(1), on: NodeID(cluster.name(drained)))))
+        #expect(record?.reason == .drained(RankPlace(NodeRank(1), on: NodeID(cluster.name(drained)))))
 
         // The node returns as the spare. No rank moves.
         let running = cluster.processes
-        #expect(
-            try cluster.ask(0, .propose(.uncordon(NodeID(cluster.name(drained))))).isAccepted)
+        #expect(try cluster.ask(0, .propose(.uncordon(NodeID(cluster.name(drained))))).isAccepted)
         cluster.pass(.seconds(10))
         #expect(cluster.processes == running)
         #expect(try cordon(cluster, drained, seenFrom: 0) == nil)
     }
 
-    @Test func `a group that waits for the transfer store to move does not block its owner`() throws
-    {
+    @Test func `a group that waits for the transfer store to move does not block its owner`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 6) { $0.sharesStore() }
         cluster.settle()
         #expect(try order(&cluster, cluster.nodes(of: "decode-0")[1], .drain, of: 0).isAccepted)
@@ -96,23 +87,16 @@ import WireProtocol
     }
 
     @Test
-    func `a repeated order is accepted, and an unknown node is refused with advice`()
-        throws
-    {
+    func `a repeated order is accepted, and an unknown node is refused with advice`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 5)
         cluster.settle()
         let (spare, asked) = (cluster.spare, cluster.follower)
         let node = NodeID(cluster.name(spare))
-        #expect(
-            try cluster.ask(asked, .propose(.uncordon(node)))
-                == .accepted(.unchanged(.cordon(node, nil))))
+        #expect(try cluster.ask(asked, .propose(.uncordon(node))) == .accepted(.unchanged(.cordon(node, nil))))
         #expect(try order(&cluster, spare, .cordon, of: asked).isAccepted)
-        #expect(
-            try order(&cluster, spare, .cordon, of: asked)
-                == .accepted(.unchanged(.cordon(node, .cordon))))
+        #expect(try order(&cluster, spare, .cordon, of: asked) == .accepted(.unchanged(.cordon(node, .cordon))))
         let nonMember = OperatorRequest.propose(.cordon(NodeID("nobody"), .cordon))
-        guard case .refused(.unknownName(.node, "nobody", _)) = try cluster.ask(asked, nonMember)
-        else {
+        guard case .refused(.unknownName(.node, "nobody", _)) = try cluster.ask(asked, nonMember) else {
             Issue.record("an unknown node is not refused as unknown")
             return
         }
@@ -147,12 +131,9 @@ import WireProtocol
         cluster.pass(.seconds(10))
         let group = try cluster.group("decode-0", by: 0)
         #expect(group.state == .waiting)
-        #expect(
-            group.why.contains("3 are usable; \(cluster.name(drained)) is cordoned"), "\(group.why)"
-        )
+        #expect(group.why.contains("3 are usable; \(cluster.name(drained)) is cordoned"), "\(group.why)")
         #expect(cluster.processes(of: "prefill-0") == prefill)
-        #expect(
-            try cluster.ask(0, .propose(.uncordon(NodeID(cluster.name(drained))))).isAccepted)
+        #expect(try cluster.ask(0, .propose(.uncordon(NodeID(cluster.name(drained))))).isAccepted)
         cluster.settle()
     }
 
@@ -170,8 +151,7 @@ import WireProtocol
         let history = try cluster.machine(spare).state.restartHistory
         #expect(
             history.last(of: GroupName("prefill-0"))?.reason
-                == .drained(
-                    RankPlace(.master, on: NodeID(cluster.name(owner)))))
+                == .drained(RankPlace(.master, on: NodeID(cluster.name(owner)))))
         for name in ["prefill-1", "decode-0"] {
             #expect(history.last(of: GroupName(name))?.reason == .planChanged)
         }
@@ -193,8 +173,7 @@ import WireProtocol
 
         let events = try cluster.machine(asked).state.events
         let serves = events.first {
-            $0.kind == .ready && $0.group == GroupName("prefill-3")
-                && $0.generation == Generation(3)
+            $0.kind == .ready && $0.group == GroupName("prefill-3") && $0.generation == Generation(3)
         }
         let ended = events.first { $0.kind == .retired && $0.group == GroupName("prefill-2") }
         #expect(try #require(serves).sequence < #require(ended).sequence, "\(cluster.story)")
@@ -210,7 +189,6 @@ import WireProtocol
         let lost = try cluster.nodes(of: "decode-0")[1]
         cluster.simulation.crashHost(lost)
         cluster.wait(.seconds(60)) { (try? $0.nodes(of: "decode-0")[1]) == spares[1] }
-        #expect(
-            try cluster.ask(0, .propose(.cordon(NodeID("node-9"), .cordon))).refusal == .notFound)
+        #expect(try cluster.ask(0, .propose(.cordon(NodeID("node-9"), .cordon))).refusal == .notFound)
     }
 }

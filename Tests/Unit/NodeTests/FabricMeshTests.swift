@@ -18,17 +18,13 @@ import WireProtocol
             })
     }
 
-    @Test(arguments: [1, 2, 5, 8]) func `with few peers, every die pings every peer once`(
-        peers: Int
-    ) {
+    @Test(arguments: [1, 2, 5, 8]) func `with few peers, every die pings every peer once`(peers: Int) {
         let pings = mesh(peers: peers).pings(isWhole: true)
         #expect(pings.count == 16 * peers && Set(pings.map(\.text)).count == pings.count)
     }
 
     @Test(arguments: [9, 16, 17, 47, 100])
-    func `with many peers, each peer is pinged, but the number of pings is limited`(
-        peers: Int
-    ) {
+    func `with many peers, each peer is pinged, but the number of pings is limited`(peers: Int) {
         let pings = mesh(peers: peers).pings(isWhole: true)
         #expect(pings.count == FabricMesh.limit)
         #expect(Set(pings.map(\.text)).count == pings.count)
@@ -44,11 +40,8 @@ import WireProtocol
     }
 
     @Test func `a die without an address is not pinged`() {
-        let mesh = FabricMesh(
-            dies: [DieID(0), DieID(1)], peers: [(NodeID("b"), [DieID(1): "192.1.3.198"])])
-        #expect(
-            mesh.pings(isWhole: true)
-                == [PingTarget(die: 1, node: NodeID("b"), address: "192.1.3.198")])
+        let mesh = FabricMesh(dies: [DieID(0), DieID(1)], peers: [(NodeID("b"), [DieID(1): "192.1.3.198"])])
+        #expect(mesh.pings(isWhole: true) == [PingTarget(die: 1, node: NodeID("b"), address: "192.1.3.198")])
     }
 }
 

@@ -14,14 +14,11 @@ import WireProtocol
     private let decode = GroupName("decode-0")
 
     /// A cluster in which rank 1 of decode-0 fails at the start of its first generations.
-    private func failing(
-        _ generations: UInt64, _ profile: Shape = .onePrefill, nodes: Int
-    ) throws -> Cluster {
+    private func failing(_ generations: UInt64, _ profile: Shape = .onePrefill, nodes: Int) throws -> Cluster {
         try Cluster(profile, nodes: nodes, seed: 2) {
             $0.hangChance = 0
             $0.failsAtStart = {
-                $0.group.name == "decode-0" && $0.rank == NodeRank(1)
-                    && $0.generation.value <= generations
+                $0.group.name == "decode-0" && $0.rank == NodeRank(1) && $0.generation.value <= generations
             }
         }
     }
@@ -32,8 +29,7 @@ import WireProtocol
         return try cluster.group("decode-0", by: 1)
     }
 
-    @Test func `without a spare the same failure ends two starts, and no third one is made`() throws
-    {
+    @Test func `without a spare the same failure ends two starts, and no third one is made`() throws {
         var cluster = try failing(2, nodes: 4)
         let group = try waitUntilFailed(&cluster)
         #expect(group.generation == 2 && group.lastFailure?.node == "node-4")
@@ -45,9 +41,7 @@ import WireProtocol
         cluster.settle()
     }
 
-    @Test func `a spare replaces the node on which two starts failed, and that node is avoided`()
-        throws
-    {
+    @Test func `a spare replaces the node on which two starts failed, and that node is avoided`() throws {
         var cluster = try failing(2, nodes: 5)
         cluster.settle()
         #expect(try cluster.nodes(of: "decode-0") == [2, 4])
@@ -85,14 +79,12 @@ import WireProtocol
         #expect(try !cluster.nodes(of: "decode-0").contains(5))
     }
 
-    @Test func `the failure of a rolled-back revision does not count against the one in force`() throws
-    {
+    @Test func `the failure of a rolled-back revision does not count against the one in force`() throws {
         var state = try settledState()
         var changed = try #require(state.deployment)
         changed.modelPath = "/other"
         let stamp = Stamp(WallTime(millisecondsSinceEpoch: 0))
-        let crash = EndReason.loadStalled(
-            RankPlace(.master, on: NodeID("node-3")), nil, nil, for: .seconds(1))
+        let crash = EndReason.loadStalled(RankPlace(.master, on: NodeID("node-3")), nil, nil, for: .seconds(1))
         #expect(state.apply(.restart(decode, .atOnce), stamp) == nil)
         state.launch(try #require(state.plan?.group(decode)), stamp)
         #expect(state.apply(.apply(changed), stamp) == nil)
@@ -112,8 +104,7 @@ import WireProtocol
         cluster.settle()
         let nodes = try cluster.nodes(of: "decode-0")
         for generation in UInt64(2)...8 {
-            let shard = ShardID(
-                group: decode, generation: Generation(generation - 1), rank: .master)
+            let shard = ShardID(group: decode, generation: Generation(generation - 1), rank: .master)
             cluster.simulation.engineEnds(nodes[0], shard, .code(1))
             cluster.wait { (try? $0.group("decode-0", by: 0).generation) == generation }
             cluster.settle()

@@ -44,17 +44,14 @@ import WireProtocol
             #expect(failure.logTail == ["last words of prefill-0.g1.r1"])
             #expect(group.restarts == 1, "the operator's restart is not counted")
             #expect(
-                try cluster.group("decode-0", by: index).lastFailure == nil,
-                "it went with its store, and did not fail")
+                try cluster.group("decode-0", by: index).lastFailure == nil, "it went with its store, and did not fail")
         }
     }
 
-    @Test func `the leader learns of an exit in the same step in which the node detects it`() throws
-    {
+    @Test func `the leader learns of an exit in the same step in which the node detects it`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
-        let process = try #require(
-            cluster.processes.first { cluster.index($0.node) != cluster.leader })
+        let process = try #require(cluster.processes.first { cluster.index($0.node) != cluster.leader })
         let index = cluster.index(process.node)
         var machine = try cluster.machine(index)
         var actions: [NodeAction] = []
@@ -62,8 +59,7 @@ import WireProtocol
             .shard(process.shard, .exited(.signal(9), logTail: [])), at: cluster.simulation.now,
             wall: cluster.simulation.wall(of: index), into: &actions)
         let told = actions.contains {
-            guard case .send(let frame, _) = $0,
-                case .report(let report)? = try? WireMessage(frame: frame)
+            guard case .send(let frame, _) = $0, case .report(let report)? = try? WireMessage(frame: frame)
             else { return false }
             return report.shards.contains { $0.shard == process.shard && $0.state == .exited }
         }
@@ -153,8 +149,7 @@ import WireProtocol
     @Test func `an engine that does not answer restarts its group`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
-        let shard = ShardID(
-            group: GroupName("decode-0"), generation: Generation(1), rank: NodeRank(1))
+        let shard = ShardID(group: GroupName("decode-0"), generation: Generation(1), rank: NodeRank(1))
         cluster.simulation.wedge(try cluster.nodes(of: "decode-0")[1], shard)
         cluster.wait { (try? $0.group("decode-0", by: 0).generation) == 2 }
         cluster.settle()

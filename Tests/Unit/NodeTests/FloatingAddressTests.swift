@@ -22,8 +22,7 @@ import WireProtocol
         cluster.wait { (try? $0.status(0).routers.map(\.state)) == [.ready, .ready] }
         for (name, state) in zip(["router", "router-1"], states) {
             let router = try #require(cluster.processes(of: name).first)
-            cluster.simulation.give(
-                .shard(router.shard, .address(state)), to: cluster.index(router.node))
+            cluster.simulation.give(.shard(router.shard, .address(state)), to: cluster.index(router.node))
         }
         cluster.pass(.seconds(2))
         return try cluster.status(cluster.follower)

@@ -24,14 +24,12 @@ import Testing
     }
 
     private mutating func apply(_ deployment: Deployment, atOnce: Bool = false) throws {
-        #expect(
-            try cluster.ask(0, .propose(.apply(deployment, Strategy(isAtOnce: atOnce)))).isAccepted)
+        #expect(try cluster.ask(0, .propose(.apply(deployment, Strategy(isAtOnce: atOnce)))).isAccepted)
     }
 
     private mutating func waitForNewEngines() {
         cluster.wait(.seconds(120)) { cluster in
-            let engines = cluster.processes(of: "prefill-0").union(
-                cluster.processes(of: "decode-0"))
+            let engines = cluster.processes(of: "prefill-0").union(cluster.processes(of: "decode-0"))
             return engines.count == 4 && engines.allSatisfy { $0.shard.generation.value > 1 }
                 && (try? cluster.status(0).ready) == true
         }
@@ -69,9 +67,7 @@ import Testing
         #expect(try cluster.group("decode-0", by: 0).gate.isEmpty)
     }
 
-    @Test mutating func `a group that the new profile lacks serves until its successor can start`()
-        throws
-    {
+    @Test mutating func `a group that the new profile lacks serves until its successor can start`() throws {
         let running = cluster.processes
         new.profile = try SimulationConfiguration.scenario(
             seed: 1, profileName: "glm-5.1-w4a8-16p-in3k5-out1k5-50ms", asPublished: true
@@ -88,9 +84,7 @@ import Testing
         cluster.wait(.seconds(120)) { (try? $0.group("mixed-0", by: 0).state) == .ready }
     }
 
-    @Test mutating func `missing old weights do not keep the groups from starting on the new ones`()
-        throws
-    {
+    @Test mutating func `missing old weights do not keep the groups from starting on the new ones`() throws {
         for index in cluster.indices {
             cluster.simulation.hosts[index].missingWeights = [old.modelPath]
         }
@@ -98,18 +92,14 @@ import Testing
         waitForNewEngines()
     }
 
-    @Test mutating func `dies that are busy while the old engines run do not hold up the change`()
-        throws
-    {
+    @Test mutating func `dies that are busy while the old engines run do not hold up the change`() throws {
         cluster.simulation.configuration.obstacleChance = 2
         let running = cluster.processes(of: "prefill-0")
         try apply(new)
         cluster.wait { $0.processes.isDisjoint(with: running) }
     }
 
-    @Test mutating func `a change that waits for its weights is rolled back if a group must restart`()
-        throws
-    {
+    @Test mutating func `a change that waits for its weights is rolled back if a group must restart`() throws {
         let prefill = cluster.processes(of: "prefill-0")
         for index in cluster.indices {
             cluster.simulation.hosts[index].missingWeights = [Self.path]

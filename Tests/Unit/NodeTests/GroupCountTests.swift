@@ -50,8 +50,7 @@ import WireProtocol
         cluster.settle()
         #expect(
             try scale(&cluster, [.prefill: 3])
-                == .refused(
-                    .doesNotFit(GroupName("prefill-2"), .notEnoughNodes(needed: 8, usable: 6))))
+                == .refused(.doesNotFit(GroupName("prefill-2"), .notEnoughNodes(needed: 8, usable: 6))))
         #expect(try cluster.machine(0).state.revision == 1)
     }
 
@@ -90,8 +89,7 @@ import WireProtocol
         #expect(cluster.processes == before)
     }
 
-    @Test func `a group that loses a node without a spare has no assignment, and says why`() throws
-    {
+    @Test func `a group that loses a node without a spare has no assignment, and says why`() throws {
         var cluster = try Cluster(.twoPrefills, nodes: 6)
         cluster.settle()
         let others = cluster.processes(outside: "prefill-1")

@@ -10,8 +10,7 @@ import Testing
 
 @Suite struct HungShardTests {
     private func wedge(_ group: String, in cluster: inout Cluster) throws {
-        let process = try #require(
-            cluster.processes(of: group).first { $0.shard.rank == .master })
+        let process = try #require(cluster.processes(of: group).first { $0.shard.rank == .master })
         cluster.simulation.wedge(cluster.index(process.node), process.shard)
     }
 
@@ -19,9 +18,7 @@ import Testing
         cluster.simulation.transcript.filter { $0.contains("consults the logs of \(group).g1") }
     }
 
-    @Test func `all nodes of a group that does not answer read their logs once before its end`()
-        throws
-    {
+    @Test func `all nodes of a group that does not answer read their logs once before its end`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         try wedge("decode-0", in: &cluster)
@@ -29,20 +26,15 @@ import Testing
         #expect(logReads(cluster, of: "decode-0").count == 2, "\(cluster.story)")
         #expect(logReads(cluster, of: "prefill-0").isEmpty)
         let story = cluster.simulation.transcript
-        let alreadyRead = try #require(
-            story.lastIndex { $0.contains("consults the logs of decode-0.g1") })
-        let ended = try #require(
-            story.firstIndex { $0.contains("applied ended decode-0") })
+        let alreadyRead = try #require(story.lastIndex { $0.contains("consults the logs of decode-0.g1") })
+        let ended = try #require(story.firstIndex { $0.contains("applied ended decode-0") })
         #expect(alreadyRead < ended, "\(cluster.story)")
     }
 
-    @Test func `missing schedulers cause a note and no failure while the group serves`()
-        throws
-    {
+    @Test func `missing schedulers cause a note and no failure while the group serves`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
-        let other = try #require(
-            cluster.processes(of: "decode-0").first { $0.shard.rank.value == 1 })
+        let other = try #require(cluster.processes(of: "decode-0").first { $0.shard.rank.value == 1 })
         let index = cluster.index(other.node)
         func see(_ running: Int) {
             let seen = SchedulerReport(expected: 16, running: running, ended: [], endedAt: nil)
@@ -67,22 +59,16 @@ import Testing
     }
 
     /// The agent of the shard reports that these processes do not run.
-    private func see(
-        _ stopped: [BlockedProcesses.Process], of process: Cluster.Process,
-        in cluster: inout Cluster
-    ) {
+    private func see(_ stopped: [BlockedProcesses.Process], of process: Cluster.Process, in cluster: inout Cluster) {
         let seen = SchedulerReport(
-            expected: 16, running: 16, ended: [], endedAt: nil,
-            blocked: BlockedProcesses(stopped: stopped))
-        cluster.simulation.give(
-            .shard(process.shard, .schedulers(seen)), to: cluster.index(process.node))
+            expected: 16, running: 16, ended: [], endedAt: nil, blocked: BlockedProcesses(stopped: stopped))
+        cluster.simulation.give(.shard(process.shard, .schedulers(seen)), to: cluster.index(process.node))
     }
 
     @Test func `every node shows a stopped process at its rank at once`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
-        let other = try #require(
-            cluster.processes(of: "decode-0").first { $0.shard.rank.value == 1 })
+        let other = try #require(cluster.processes(of: "decode-0").first { $0.shard.rank.value == 1 })
         let process = BlockedProcesses.Process(77)
         func rows() throws -> [String] {
             try cluster.indices.map { index in
@@ -97,16 +83,14 @@ import Testing
         try wedge("decode-0", in: &cluster)
         // The group is blamed on the stopped process, and not on rank 0, which does not answer.
         cluster.wait {
-            (try? $0.group("decode-0", by: 0).why)?
-                .hasPrefix("rank 1 on \(other.node): \(line); test requests") == true
+            (try? $0.group("decode-0", by: 0).why)?.hasPrefix("rank 1 on \(other.node): \(line); test requests") == true
         }
     }
 
     @Test func `a stopped rank 0 is reported before its probe times out`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
-        let master = try #require(
-            cluster.processes(of: "decode-0").first { $0.shard.rank == .master })
+        let master = try #require(cluster.processes(of: "decode-0").first { $0.shard.rank == .master })
         let process = BlockedProcesses.Process(77)
         let line = "the main process (process 77) is stopped (state T)"
         see([process], of: master, in: &cluster)
@@ -125,8 +109,7 @@ import Testing
     @Test func `a process that continues is no longer reported`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
-        let other = try #require(
-            cluster.processes(of: "decode-0").first { $0.shard.rank.value == 1 })
+        let other = try #require(cluster.processes(of: "decode-0").first { $0.shard.rank.value == 1 })
         let process = BlockedProcesses.Process(78)
         for stopped in [[process], []] {
             see(stopped, of: other, in: &cluster)
@@ -141,13 +124,11 @@ import Testing
         cluster.settle()
         try wedge("decode-0", in: &cluster)
         cluster.wait { !self.logReads($0, of: "decode-0").isEmpty }
-        let other = try #require(
-            cluster.processes(of: "decode-0").first { $0.shard.rank.value == 1 })
+        let other = try #require(cluster.processes(of: "decode-0").first { $0.shard.rank.value == 1 })
         let index = cluster.index(other.node)
         let wall = cluster.simulation.wall(of: index).millisecondsSinceEpoch * 1000
         let found = LogFinding(
-            kind: "EI0016", line: "EI0016: told by CANN",
-            time: TimeSpan(earliest: wall, latest: wall))
+            kind: "EI0016", line: "EI0016: told by CANN", time: TimeSpan(earliest: wall, latest: wall))
         cluster.simulation.give(.logFound(other.shard, [found]), to: index)
         cluster.wait { (try? $0.group("decode-0", by: 0).lastFailure) != nil }
         let failure = try #require(cluster.group("decode-0", by: 0).lastFailure)

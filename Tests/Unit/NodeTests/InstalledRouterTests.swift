@@ -29,8 +29,7 @@ import Testing
         let router = try #require(try cluster.status(0).allGroups.first { $0.role == .router })
         #expect(router.state == .waiting && router.generation == 0)
         #expect(router.why.contains("the package sglang-router is not installed"), "\(router.why)")
-        #expect(
-            try cluster.status(0).noteTexts.contains { $0.contains("pip install sglang-router") })
+        #expect(try cluster.status(0).noteTexts.contains { $0.contains("pip install sglang-router") })
         for index in cluster.indices {
             cluster.simulation.hosts[index].router = .known([
                 "python3", "-m", "sglang_router.launch_router",
@@ -45,10 +44,8 @@ import Testing
         var cluster = try cluster(.known(["/bin/sgl-router"]))
         cluster.settle()
         #expect(tells(cluster, "arguments translated for /bin/sgl-router"))
-        let router = try #require(
-            cluster.processes.first { $0.shard.group.name.hasPrefix("router") })
-        cluster.simulation.give(
-            .routerAnswered(router.shard, .fixed(admits: [:])), to: cluster.index(router.node))
+        let router = try #require(cluster.processes.first { $0.shard.group.name.hasPrefix("router") })
+        cluster.simulation.give(.routerAnswered(router.shard, .fixed(admits: [:])), to: cluster.index(router.node))
         #expect(tells(cluster, "decode-0 serves at"), "\(cluster.story)")
     }
 

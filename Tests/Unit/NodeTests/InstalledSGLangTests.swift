@@ -13,9 +13,7 @@ import Testing
 @Suite struct InstalledSGLangTests {
     private static let translated = "with arguments translated for"
 
-    private func cluster(
-        _ engine: EngineKind = .sglang, version: String, hasGate: Bool = true
-    ) throws -> Cluster {
+    private func cluster(_ engine: EngineKind = .sglang, version: String, hasGate: Bool = true) throws -> Cluster {
         var cluster = try Cluster(.onePrefill, nodes: 4) {
             $0.deployment.engine = engine
             $0.restartBudget = 1

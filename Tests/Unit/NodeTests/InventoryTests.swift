@@ -58,8 +58,7 @@ import WireProtocol
         var cluster = try Cluster(.onePrefill, nodes: 5)
         cluster.settle()
         for index in cluster.indices {
-            cluster.simulation.give(
-                .inventoried(digest(of: index), document: document(index)), to: index)
+            cluster.simulation.give(.inventoried(digest(of: index), document: document(index)), to: index)
         }
         cluster.pass(.seconds(2))
         for asked in cluster.indices {
@@ -75,8 +74,7 @@ import WireProtocol
         }
         let gone = NodeID(cluster.name(leader))
         #expect(
-            try cluster.ask(next, .inventory(gone))
-                == .refused(.noInventory(gone, leader: NodeID(cluster.name(next)))))
+            try cluster.ask(next, .inventory(gone)) == .refused(.noInventory(gone, leader: NodeID(cluster.name(next)))))
     }
 
     @Test func `the last inventory of an absent node stays available`() throws {
@@ -100,8 +98,7 @@ import WireProtocol
             ([], document(1)), ([], document(2)), ([DieID(3)], document(3)),
             ([DieID(4)], Document(String(repeating: "x", count: 600 << 10))),
         ] as [([DieID], Document)] {
-            cluster.simulation.give(
-                .inventoried(digest(of: 1, ill: ill), document: document), to: other)
+            cluster.simulation.give(.inventoried(digest(of: 1, ill: ill), document: document), to: other)
             cluster.pass(.seconds(1))
             told.append(try ask(&cluster, other, of: other))
         }

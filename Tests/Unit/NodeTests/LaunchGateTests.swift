@@ -15,14 +15,12 @@ import WireProtocol
 @Suite struct LaunchGateTests {
     private static let held = "die 5 held by process 4711 (python3)"
     static let holdsDie: @Sendable (inout NodeInventory) -> Void = {
-        let holder = DeviceHolder(
-            processID: 4711, name: "python3", commandLine: "", devices: ["davinci5"])
+        let holder = DeviceHolder(processID: 4711, name: "python3", commandLine: "", devices: ["davinci5"])
         $0.holders = $0.holders.map { $0 + [holder] }
     }
     private static let hasOtherCANN: @Sendable (inout NodeInventory) -> Void = {
         $0.software.cann = [
-            CANNInstallation(
-                version: .known("9.0.0"), innerVersion: nil, home: "", environmentScript: nil)
+            CANNInstallation(version: .known("9.0.0"), innerVersion: nil, home: "", environmentScript: nil)
         ]
     }
 
@@ -35,8 +33,7 @@ import WireProtocol
             $0.deployment.policy.launchGate = .check(accepting: [], always: gatesCommands)
             let old = $0.deployment
             $0.deployment = Deployment(
-                profile: old.profile,
-                modelPath: old.modelPath, engine: engine, policy: old.policy)
+                profile: old.profile, modelPath: old.modelPath, engine: engine, policy: old.policy)
         }
         if let obstructed { cluster.simulation.hosts[obstructed].defect = Self.holdsDie }
         cluster.simulation.start()
@@ -48,9 +45,7 @@ import WireProtocol
         cluster.settle()
     }
 
-    @Test func `one node with a launch obstacle delays its whole group, and the status says why`()
-        throws
-    {
+    @Test func `one node with a launch obstacle delays its whole group, and the status says why`() throws {
         var cluster = try cluster(obstructed: 3)
         // prefill-0 uses the first two nodes, and decode-0 uses the others.
         cluster.wait { (try? $0.group("prefill-0", by: 0).state) == .ready }
@@ -98,9 +93,7 @@ import WireProtocol
         #expect(try cluster.machine(1).failedGroups.isEmpty)
     }
 
-    @Test func `a lasting obstacle needs an operator, but the group continues to wait`()
-        throws
-    {
+    @Test func `a lasting obstacle needs an operator, but the group continues to wait`() throws {
         var cluster = try cluster(obstructed: 3)
         cluster.pass(.seconds(280))
         #expect(try !cluster.group("decode-0", by: 0).why.contains("operator"))
@@ -143,14 +136,10 @@ import WireProtocol
     }
 
     @Test(arguments: [("prefill-0", 0), ("decode-0", 1)])
-    func `a drain that is cancelled before its group has moved moves no rank`(
-        group: String, rank: Int
-    ) throws {
+    func `a drain that is cancelled before its group has moved moves no rank`(group: String, rank: Int) throws {
         var cluster = try cluster(obstructed: nil, nodes: 5)
         cluster.settle()
-        let (running, spare, holders) = try (
-            cluster.processes, cluster.spare, cluster.nodes(of: group)
-        )
+        let (running, spare, holders) = try (cluster.processes, cluster.spare, cluster.nodes(of: group))
         let drained = NodeID(cluster.name(holders[rank]))
         cluster.simulation.hosts[spare].defect = Self.holdsDie
         cluster.simulation.invariants.drains(drained)
@@ -165,9 +154,7 @@ import WireProtocol
         #expect(try cluster.nodes(of: group) == holders)
     }
 
-    @Test func `while one group waits to move, the router uses the current group addresses`()
-        throws
-    {
+    @Test func `while one group waits to move, the router uses the current group addresses`() throws {
         var cluster = try cluster(.twoPrefills, obstructed: nil, nodes: 8)
         cluster.settle()
         let router = cluster.processes(of: "router")
@@ -179,8 +166,7 @@ import WireProtocol
             cluster.pass(.seconds(3))
         }
         cluster.wait(.seconds(60)) {
-            (try? $0.group("prefill-1", by: 0)).map { $0.generation == 2 && $0.state == .ready }
-                ?? false
+            (try? $0.group("prefill-1", by: 0)).map { $0.generation == 2 && $0.state == .ready } ?? false
         }
         cluster.pass(.seconds(15))
         #expect(try cluster.group("decode-0", by: 0).generation == 1)
@@ -206,15 +192,11 @@ import WireProtocol
         #expect(try cluster.group("decode-0", by: 0).why.contains("CANN"))
     }
 
-    @Test func `after an immediate rollout, a drain still waits for a spare without obstacles`()
-        throws
-    {
+    @Test func `after an immediate rollout, a drain still waits for a spare without obstacles`() throws {
         var cluster = try cluster(obstructed: nil, nodes: 5)
         cluster.settle()
         let old = try cluster.machine(0).configuration.deployment
-        let new = Deployment(
-            profile: old.profile, modelPath: "/models/new",
-            engine: old.engine, policy: old.policy)
+        let new = Deployment(profile: old.profile, modelPath: "/models/new", engine: old.engine, policy: old.policy)
         #expect(try cluster.ask(0, .propose(.apply(new, .atOnce))).isAccepted)
         cluster.wait(.seconds(60)) { cluster in
             cluster.processes(outside: "router").allSatisfy {
@@ -241,9 +223,7 @@ import WireProtocol
         #expect(cluster.processes(of: "decode-0").isEmpty)
     }
 
-    @Test func `the rank of an unfit node moves even if the router runs on that node`()
-        throws
-    {
+    @Test func `the rank of an unfit node moves even if the router runs on that node`() throws {
         var cluster = try cluster(obstructed: nil, nodes: 5)
         cluster.settle()
         let ill = try cluster.nodes(of: "router")[0]
@@ -255,14 +235,10 @@ import WireProtocol
         cluster.wait(.seconds(60)) { (try? $0.group("prefill-0", by: 0).state) == .ready }
     }
 
-    @Test func `a node that was unfit for one group is fit again when it passes for another`()
-        throws
-    {
+    @Test func `a node that was unfit for one group is fit again when it passes for another`() throws {
         var cluster = try cluster(obstructed: nil, nodes: 5)
         cluster.settle()
-        let (repaired, lost) = (
-            try cluster.nodes(of: "decode-0")[1], try cluster.nodes(of: "prefill-0")[1]
-        )
+        let (repaired, lost) = (try cluster.nodes(of: "decode-0")[1], try cluster.nodes(of: "prefill-0")[1])
         cluster.simulation.hosts[repaired].defect = Self.holdsDie
         try cluster.killShard("decode-0", rank: 1)
         cluster.wait(.seconds(120)) { (try? $0.nodes(of: "decode-0")[1]) != repaired }
@@ -372,9 +348,7 @@ import WireProtocol
         #expect(try cluster.group("decode-0", by: 0).why.contains(Self.held))
     }
 
-    @Test func `nodes are examined during the backoff, so the examination delays no launch`()
-        throws
-    {
+    @Test func `nodes are examined during the backoff, so the examination delays no launch`() throws {
         var cluster = try cluster(obstructed: nil)
         cluster.settle()
         try cluster.killShard("decode-0", rank: 0)

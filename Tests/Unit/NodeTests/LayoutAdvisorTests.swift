@@ -9,9 +9,7 @@ import Testing
     private typealias Sums = [SGLang.Metric: Double]
 
     /// The groups of a role. They share the sums equally. The cache usage is that of each rank.
-    private static func role(_ role: Role, _ count: Int, ranks: Int = 1, _ sums: Sums)
-        -> [GroupMetrics]
-    {
+    private static func role(_ role: Role, _ count: Int, ranks: Int = 1, _ sums: Sums) -> [GroupMetrics] {
         var metrics = EngineMetrics()
         metrics.caches = ranks
         let usual: Sums =
@@ -49,27 +47,18 @@ import Testing
         }
         let queue = role(.prefill, 1, [.prefillSeconds: 1, .queued: 75, .queueSeconds: 75])
         return [
-            (
-                "long prompts", advisor(nodes: 4, fullPrefill, decode(3, cache: 0.09)),
-                "prefill=3 decode=1 200"
-            ),
+            ("long prompts", advisor(nodes: 4, fullPrefill, decode(3, cache: 0.09)), "prefill=3 decode=1 200"),
             (
                 "decode limits the gain", advisor(nodes: 4, fullPrefill, decode(3, cache: 0.12)),
                 "prefill=3 decode=1 150"
             ),
-            (
-                "long answers", advisor(nodes: 4, lightPrefill, decode(cache: 0.9)),
-                "prefill=1 decode=3 200"
-            ),
+            ("long answers", advisor(nodes: 4, lightPrefill, decode(cache: 0.9)), "prefill=1 decode=3 200"),
             (
                 "prefill limits the gain",
                 advisor(nodes: 4, role(.prefill, 3, [.prefillSeconds: 1.25]), decode(cache: 0.9)),
                 "prefill=2 decode=2 60"
             ),
-            (
-                "spares", advisor(nodes: 5, fullPrefill, decode(cache: 0.45)),
-                "prefill=3 decode=2 200"
-            ),
+            ("spares", advisor(nodes: 5, fullPrefill, decode(cache: 0.45)), "prefill=3 decode=2 200"),
             (
                 "a spare that adds little stays",
                 advisor(nodes: 4, fullPrefill, decode(cache: 0.44)), "prefill=2 decode=1 100"
@@ -109,13 +98,9 @@ import Testing
         }
         var changing = pair(rate: 6, cache: 0.1)
         changing.obstacle = .change
-        let down = GroupMetrics(
-            name: Role.prefill.group(1), role: .prefill, result: .failure(.notServing))
+        let down = GroupMetrics(name: Role.prefill.group(1), role: .prefill, result: .failure(.notServing))
         return [
-            (
-                "no spare", advisor(nodes: 2, fullPrefill, decode(cache: 0.1)),
-                "needs more nodes"
-            ),
+            ("no spare", advisor(nodes: 2, fullPrefill, decode(cache: 0.1)), "needs more nodes"),
             ("a small gain", pair(rate: 6, cache: 0.85), "gains more than 10 %"),
             ("a gain within the noise", pair(rate: 0.5, cache: 0.75), "gains more than 26 %"),
             ("few requests", pair(rate: 0.3, cache: 0.1), "fewer than 10 requests"),
@@ -124,14 +109,8 @@ import Testing
                 "light traffic", advisor(nodes: 9, lightPrefill, decode(cache: 0.45)),
                 "prefill is 10 % busy and decode is 50 % busy, so"
             ),
-            (
-                "a missing metric", advisor(nodes: 9, role(.prefill, 1, [:]), decode(cache: 0.9)),
-                "no time for prompts"
-            ),
-            (
-                "a group is down", advisor(nodes: 9, fullPrefill, [down], decode(cache: 0.1)),
-                "prefill-1 has no metrics"
-            ),
+            ("a missing metric", advisor(nodes: 9, role(.prefill, 1, [:]), decode(cache: 0.9)), "no time for prompts"),
+            ("a group is down", advisor(nodes: 9, fullPrefill, [down], decode(cache: 0.1)), "prefill-1 has no metrics"),
             ("a change", changing, "a change is under way"),
         ]
     }
@@ -158,8 +137,7 @@ import Testing
         let prefill = Self.role(.prefill, 1, [.prefillSeconds: 1, .queueSeconds: 25])
         let advisor = Self.advisor(nodes: 3, prefill, Self.decode(cache: 0.72))
         let found = TrafficStatus(advisor.groups, targets: .init(), advisor: advisor).bottleneck
-        #expect(
-            found.sentence == "Requests wait 4.17 s for prefill; each further token takes 40 ms.")
+        #expect(found.sentence == "Requests wait 4.17 s for prefill; each further token takes 40 ms.")
         let sentence = """
             Now prefill is 100 % busy and decode is 40 % busy. The best layout for these nodes has 2 prefill and \
             1 decode group. It can answer about 100 % more requests of this kind, 12.0 per second instead of 6.0, \

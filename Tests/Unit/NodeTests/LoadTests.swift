@@ -71,14 +71,12 @@ private func second(_ number: Int64) -> WallTime { WallTime(millisecondsSinceEpo
         #expect(history.starts.map(\.shard.generation.value) == [1, 3, 4])
     }
 
-    @Test mutating func `a restarted agent keeps the times, and waits for the agreed state`() throws
-    {
+    @Test mutating func `a restarted agent keeps the times, and waits for the agreed state`() throws {
         launch()
         history.logged([PhaseStart(.weights, at: second(5))], by: shard)
         history = try StartHistory(json: history.json)
         history.settle(in: ReplicatedState(), at: second(8))
-        history.logged(
-            [PhaseStart(.weights, at: second(9)), PhaseStart(.memory, at: second(10))], by: shard)
+        history.logged([PhaseStart(.weights, at: second(9)), PhaseStart(.memory, at: second(10))], by: shard)
         #expect(history.starts.flatMap(\.phases).map(\.time) == [second(5), second(10)])
         #expect(history.starts.last?.end == nil)
     }
@@ -89,16 +87,13 @@ private func second(_ number: Int64) -> WallTime { WallTime(millisecondsSinceEpo
     private func start(
         _ rank: Int, _ times: [Int64], generation: UInt64 = 1, end: StartRecord.Outcome? = nil
     ) -> (node: NodeID, start: StartRecord) {
-        let shard = ShardID(
-            group: GroupName("decode-0"), generation: Generation(generation), rank: NodeRank(rank))
+        let shard = ShardID(group: GroupName("decode-0"), generation: Generation(generation), rank: NodeRank(rank))
         let phases = zip(LoadingProgress.Phase.allCases, times).map {
             PhaseStart($0, at: second($1))
         }
         return (
             NodeID("node-\(rank)"),
-            StartRecord(
-                shard, launchedAt: second(0), phases: phases,
-                end: end.map { .init($0, at: second(380)) })
+            StartRecord(shard, launchedAt: second(0), phases: phases, end: end.map { .init($0, at: second(380)) })
         )
     }
 
@@ -119,9 +114,7 @@ private func second(_ number: Int64) -> WallTime { WallTime(millisecondsSinceEpo
             ([60, 75, 275], [70, 75, 314], []),
             ([1, 2, 3], [1, 2, 9], []),
         ] as [([Int64], [Int64], [String])])
-    func `a node is named if it is much slower in work of its own`(
-        first: [Int64], other: [Int64], named: [String]
-    ) {
+    func `a node is named if it is much slower in work of its own`(first: [Int64], other: [Int64], named: [String]) {
         let shown = StartComparison([start(0, first), start(1, other)], at: second(400))
         #expect(shown.slow.map { "\($0.node) \($0.phase)" } == named)
     }
@@ -150,8 +143,7 @@ private func second(_ number: Int64) -> WallTime { WallTime(millisecondsSinceEpo
         return worker.weightWarming
     }
 
-    @Test mutating func `only a spare warms the weights, and it pauses while a group loads`() throws
-    {
+    @Test mutating func `only a spare warms the weights, and it pauses while a group loads`() throws {
         #expect(decision(of: "node-4") == nil)
         let group = try #require(try log.plan().groups.first)
         #expect(decision(of: "node-1") == nil)

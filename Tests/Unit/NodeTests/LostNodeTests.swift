@@ -53,8 +53,7 @@ import Testing
         let others = cluster.processes.filter { $0.node != "node-1" }
         cluster.simulation.crashHost(0)
         cluster.wait(.seconds(60)) {
-            (try? $0.status(1).routers.first?.node) == "node-2"
-                && (try? $0.status(1).serving) == true
+            (try? $0.status(1).routers.first?.node) == "node-2" && (try? $0.status(1).serving) == true
         }
         cluster.pass(.seconds(20))
         #expect(others.isSubset(of: cluster.processes))
@@ -155,9 +154,7 @@ import Testing
         #expect(causes.contains(.failure) && !causes.contains(.change), "\(cluster.story)")
     }
 
-    @Test func `after a power cut, no fallback begins for a node that boots within the grace`()
-        throws
-    {
+    @Test func `after a power cut, no fallback begins for a node that boots within the grace`() throws {
         let mixed = try ProfileCatalog.profile(named: Shape.mixed.rawValue)
         var cluster = try Cluster(.onePrefill, nodes: 4) {
             $0.deployment.fallbacks = [mixed]

@@ -30,8 +30,7 @@ import WireProtocol
         #expect(machine.consensus.hasRecordedParticipants)
     }
 
-    @Test func `a cluster grows from four to six nodes and shrinks again without a restart`() throws
-    {
+    @Test func `a cluster grows from four to six nodes and shrinks again without a restart`() throws {
         var cluster = try cluster(4, newcomers: 2)
         let before = cluster.processes
         for index in [4, 5] {
@@ -42,8 +41,7 @@ import WireProtocol
         #expect(try cluster.status(5).members.map(\.role).filter { $0 == .voter }.count == 5)
         let asked = cluster.follower
         for index in [5, 4] {
-            let answer = try cluster.ask(
-                asked, .members(.remove(NodeID(cluster.name(index)), isForced: false)))
+            let answer = try cluster.ask(asked, .members(.remove(NodeID(cluster.name(index)), isForced: false)))
             #expect(answer.isAccepted, "\(answer)")
             cluster.wait { (try? $0.status(asked).members.count) == index }
             cluster.wait { (try? $0.machine(index).isRemoved) == true }
@@ -56,9 +54,7 @@ import WireProtocol
         #expect(try cluster.machine(asked).consensus.participants.all.count == 4)
     }
 
-    @Test func `a group with a rank on a revoked node ends, although no spare can take the rank`()
-        throws
-    {
+    @Test func `a group with a rank on a revoked node ends, although no spare can take the rank`() throws {
         var cluster = try cluster(4)
         let leader = try #require(cluster.leader)
         let group = try #require(
@@ -159,9 +155,7 @@ import WireProtocol
 
     private struct NoLostEngine: Error {}
 
-    @Test func `a removed node ends its engines of old generations when it returns`()
-        throws
-    {
+    @Test func `a removed node ends its engines of old generations when it returns`() throws {
         var (cluster, victim) = try clusterWithLostEngine()
         let prefill = cluster.processes(of: "prefill-0")
         let asked = try #require(
@@ -201,11 +195,9 @@ import WireProtocol
         let away = try #require(cluster.indices.first { $0 != leader && $0 != asked })
         cluster.simulation.crashHost(away)
         cluster.pass(.seconds(3))
-        let last = try cluster.ask(
-            leader, .members(.remove(NodeID(cluster.name(asked)), isForced: true)))
+        let last = try cluster.ask(leader, .members(.remove(NodeID(cluster.name(asked)), isForced: true)))
         #expect(last.isAccepted, "two of three answer then: \(last.text)")
-        let more = try cluster.ask(
-            leader, .members(.remove(NodeID(cluster.name(leader)), isForced: true)))
+        let more = try cluster.ask(leader, .members(.remove(NodeID(cluster.name(leader)), isForced: true)))
         #expect(!more.isAccepted)
     }
 
@@ -222,8 +214,7 @@ import WireProtocol
         ]
         for order in orders {
             let answer = try cluster.ask(asked, .members(order))
-            #expect(
-                answer.isAccepted && answer.text.contains("nothing changes"), "\(answer)")
+            #expect(answer.isAccepted && answer.text.contains("nothing changes"), "\(answer)")
         }
         #expect(try cluster.roster().serial == serial)
     }
@@ -349,9 +340,7 @@ import WireProtocol
     }
 
     @Test
-    func `a node finds nodes that were added during its absence and are not in its file`()
-        throws
-    {
+    func `a node finds nodes that were added during its absence and are not in its file`() throws {
         var cluster = try cluster(5, newcomers: 1)
         let away = cluster.spare
         cluster.simulation.crashAgent(away)

@@ -41,8 +41,7 @@ import WireProtocol
         cluster.settle()
         let (leader, sender) = (try #require(cluster.leader), cluster.follower)
         let message = WireMessage.request(RequestID(1), .propose(.start(nil)), by: "user\nbob")
-        cluster.simulation.give(
-            .frame(message.frame, from: NodeID(cluster.name(sender))), to: leader)
+        cluster.simulation.give(.frame(message.frame, from: NodeID(cluster.name(sender))), to: leader)
         cluster.pass(.seconds(5))
         let asked = try cluster.machine(sender).state.events.compactMap(\.askedBy)
         #expect(asked == [Requester(name: "user bob", node: NodeID(cluster.name(sender)))])
@@ -72,10 +71,7 @@ import WireProtocol
         cluster.settle()
         let steps: [(Order, String)] = [
             (.stop(GroupName("prefill-1")), "prefill-1 is stopped by the operator"),
-            (
-                .stop(GroupName("decode-0")),
-                "decode-0 is stopped by the operator; no decode group serves"
-            ),
+            (.stop(GroupName("decode-0")), "decode-0 is stopped by the operator; no decode group serves"),
         ]
         var expected: [String] = []
         for (order, reason) in steps {
@@ -191,9 +187,7 @@ import WireProtocol
     }
 
     @Test(arguments: [true, false])
-    func `the answer to an unconfirmed order says that it may still be carried out`(
-        asksLeader: Bool
-    ) throws {
+    func `the answer to an unconfirmed order says that it may still be carried out`(asksLeader: Bool) throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         let leader = try #require(cluster.leader)
@@ -220,8 +214,7 @@ import WireProtocol
         cluster.wait { cluster in
             others.contains { cluster.simulation.machines[$0]?.consensus.role == .leader }
         }
-        let asked = try #require(
-            others.first { cluster.simulation.machines[$0]?.consensus.role == .leader })
+        let asked = try #require(others.first { cluster.simulation.machines[$0]?.consensus.role == .leader })
         for _ in 0..<20 { #expect(try cluster.ask(asked, .propose(.start(nil))).isAccepted) }
         cluster.simulation.repair { $0.network.heal() }
         cluster.settle()

@@ -1,5 +1,5 @@
-// In a quiet cluster the leader's heartbeats replace most probes. These tests show that this saves work, and that
-// every fault is still detected within four seconds.
+// In a quiet cluster the leader's heartbeats replace most probes. These tests show that this saves work, and that every
+// fault is still detected within four seconds.
 
 import Base
 import ClusterState
@@ -44,8 +44,7 @@ import Testing
                 }
                 cluster.simulation.disturbanceChanged()
                 cluster.pass(.seconds(4))
-                let fault: Comment =
-                    "seed \(seed): \(loss) of node \(victim), leader \(quiet.leader ?? -1)"
+                let fault: Comment = "seed \(seed): \(loss) of node \(victim), leader \(quiet.leader ?? -1)"
                 #expect(try dead(for: victim, in: cluster) == others, fault)
                 for other in others {
                     #expect(try dead(for: other, in: cluster) == [victim], fault)

@@ -35,14 +35,8 @@ import WireProtocol
             ),
             (.silent(a, .stopped), "a: its agent was stopped"),
             (.noAnswer(a, isOrder: true), "a did not answer in time; it may still be done"),
-            (
-                .noMajority(missing: [b, c], isOrder: false),
-                "not confirmed in time: b, c do not answer"
-            ),
-            (
-                .forming(waitsFor: [c]),
-                "the cluster is still forming, and accepts no order yet; it waits for c"
-            ),
+            (.noMajority(missing: [b, c], isOrder: false), "not confirmed in time: b, c do not answer"),
+            (.forming(waitsFor: [c]), "the cluster is still forming, and accepts no order yet; it waits for c"),
             (.raft(.takesNoPart(a)), "a is neither a voter nor a learner"),
             (
                 .state(

@@ -10,8 +10,7 @@ import WireProtocol
 
 @Suite struct ReportTableTests {
     private static func report(_ node: String, _ applied: UInt64) -> NodeReport {
-        NodeReport(
-            node: NodeID(node), applied: LogIndex(applied), shards: [])
+        NodeReport(node: NodeID(node), applied: LogIndex(applied), shards: [])
     }
 
     /// A reader and the leaders that it asks.
@@ -69,8 +68,7 @@ import WireProtocol
     }
 
     @Test(arguments: 1...50 as ClosedRange<UInt64>)
-    func `the reader has the same reports as the leader, whichever answers were lost`(seed: UInt64)
-    {
+    func `the reader has the same reports as the leader, whichever answers were lost`(seed: UInt64) {
         var generator = SeededGenerator(seed: seed)
         var bench = Bench()
         for round in 1...200 as ClosedRange<UInt64> {
@@ -95,8 +93,7 @@ import WireProtocol
         let isSecond = reader.wait(RequestID(2), until: limit)
         #expect(isFirst && !isSecond, "one question is under way")
         for node in ["a", "b"] {
-            let changes = ReportChanges(
-                mark: nil, isWhole: false, reports: [Self.report(node, 1)])
+            let changes = ReportChanges(mark: nil, isWhole: false, reports: [Self.report(node, 1)])
             reader.take(changes, from: NodeID(node), isLeader: false)
         }
         let (early, late) = (reader.settled(at: .zero), reader.settled(at: limit))

@@ -31,9 +31,7 @@ import WireProtocol
         #expect(cluster.launches == launches)
     }
 
-    @Test func `a restarted agent does not report the events on its disk as new`()
-        throws
-    {
+    @Test func `a restarted agent does not report the events on its disk as new`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         let index = cluster.follower
@@ -64,24 +62,19 @@ import WireProtocol
         let shards = [(1, ShardState.exited), (2, .loading)].map { generation, state in
             ShardReport(
                 shard: ShardID(
-                    group: GroupName("decode-0"), generation: Generation(generation),
-                    rank: NodeRank(1)
+                    group: GroupName("decode-0"), generation: Generation(generation), rank: NodeRank(1)
                 ), state: state, processID: nil, since: WallTime(millisecondsSinceEpoch: 1))
         }
         let applied = try cluster.machine(leader).appliedIndex
-        let report = NodeReport(
-            node: NodeID(cluster.name(node)), applied: applied, shards: shards)
+        let report = NodeReport(node: NodeID(cluster.name(node)), applied: applied, shards: shards)
         for _ in 0..<20 {
-            cluster.simulation.give(
-                .frame(WireMessage.report(report).frame, from: report.node), to: leader)
+            cluster.simulation.give(.frame(WireMessage.report(report).frame, from: report.node), to: leader)
             cluster.pass(.milliseconds(100))
         }
         #expect(try cluster.group("decode-0", by: 0).generation == 2)
     }
 
-    @Test func `a node that missed a new generation ends its old shard and starts none`()
-        throws
-    {
+    @Test func `a node that missed a new generation ends its old shard and starts none`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 5)
         cluster.settle()
         let away = try cluster.nodes(of: "prefill-0")[1]
@@ -158,9 +151,7 @@ import WireProtocol
             node: node, applied: machine.appliedIndex,
             shards: [
                 ShardReport(
-                    shard: ShardID(
-                        group: GroupName("decode-0"), generation: Generation(1),
-                        rank: NodeRank(1)),
+                    shard: ShardID(group: GroupName("decode-0"), generation: Generation(1), rank: NodeRank(1)),
                     state: .ready, processID: 7, since: WallTime(millisecondsSinceEpoch: 1))
             ])
         let messages: [WireMessage] = [
@@ -173,9 +164,7 @@ import WireProtocol
         return messages.map(\.frame)
     }
 
-    private static func mutate(
-        _ bytes: inout [UInt8], using generator: inout SeededGenerator
-    ) {
+    private static func mutate(_ bytes: inout [UInt8], using generator: inout SeededGenerator) {
         for _ in 0..<Int.random(in: 1...3, using: &generator) {
             let place = Int.random(in: bytes.indices, using: &generator)
             switch Int.random(in: 0..<3, using: &generator) {

@@ -67,8 +67,7 @@ import WireProtocol
     private var areTogether: Bool {
         zip(honest, honest.reversed()).allSatisfy { index, other in
             guard let machine = cluster.simulation.machines[index] else { return false }
-            return machine.contacts.contains(cluster.simulation.nodes[other])
-                && machine.credentials[node(other)] == nil
+            return machine.contacts.contains(cluster.simulation.nodes[other]) && machine.credentials[node(other)] == nil
         }
     }
 
@@ -95,9 +94,7 @@ import WireProtocol
     }
 
     @Test(arguments: Lie.allCases, [(false, 0), (false, 1), (true, 0)])
-    mutating func `a node cannot prevent its revocation`(
-        lie: Lie, place: (leads: Bool, operatorAt: Int)
-    ) throws {
+    mutating func `a node cannot prevent its revocation`(lie: Lie, place: (leads: Bool, operatorAt: Int)) throws {
         try takeOver(leader: place.leads)
         for _ in 0..<2 {
             tell(lie)
@@ -108,9 +105,7 @@ import WireProtocol
     }
 
     @Test(arguments: Lie.allCases.dropFirst())
-    mutating func `the roster of a leader does not part the nodes after it has left`(lie: Lie)
-        throws
-    {
+    mutating func `the roster of a leader does not part the nodes after it has left`(lie: Lie) throws {
         try takeOver(leader: true)
         tell(lie)
         cluster.simulation.crashAgent(attacker)

@@ -18,20 +18,15 @@ import WireProtocol
     private func changed(_ cluster: Cluster, _ overrides: String) throws -> Deployment {
         let old = try cluster.machine(0).configuration.deployment
         let profile = try old.profile.applying(ProfileOverrides(overrides, file: "test"))
-        return Deployment(
-            profile: profile, modelPath: old.modelPath,
-            engine: old.engine, policy: old.policy)
+        return Deployment(profile: profile, modelPath: old.modelPath, engine: old.engine, policy: old.policy)
     }
 
     private func ownStore(_ configuration: inout SimulationConfiguration) {
         configuration.givesStoreAProcess()
     }
 
-    private func apply(
-        _ cluster: inout Cluster, _ deployment: Deployment, atOnce: Bool = false
-    ) throws -> PeerAnswer {
-        return try cluster.ask(
-            0, .propose(.apply(deployment, Strategy(isAtOnce: atOnce, mayBorrow: false))))
+    private func apply(_ cluster: inout Cluster, _ deployment: Deployment, atOnce: Bool = false) throws -> PeerAnswer {
+        return try cluster.ask(0, .propose(.apply(deployment, Strategy(isAtOnce: atOnce, mayBorrow: false))))
     }
 
     /// Whether every group runs the wanted deployment and serves.
@@ -42,8 +37,7 @@ import WireProtocol
         return machine.state.revision == serial && status.rollout == nil && status.ready
     }
 
-    @Test func `groups change one after the other, and two are never down at the same time`() throws
-    {
+    @Test func `groups change one after the other, and two are never down at the same time`() throws {
         var cluster = try Cluster(.twoPrefills, nodes: 6, ownStore)
         cluster.settle()
         let new = try changed(cluster, "environment: {GLM_REHEARSAL_MARK: \"1\"}")
@@ -71,8 +65,7 @@ import WireProtocol
         var cluster = try Cluster(.twoPrefills, nodes: 6, ownStore)
         cluster.settle()
         let running = cluster.processes
-        let new = try changed(
-            cluster, "roles: {decode: {environment: {GLM_REHEARSAL_MARK: \"1\"}}}")
+        let new = try changed(cluster, "roles: {decode: {environment: {GLM_REHEARSAL_MARK: \"1\"}}}")
         #expect(try apply(&cluster, new).isAccepted)
         cluster.wait(.seconds(120)) { self.isDone($0, 2) }
         let kept = running.filter { $0.shard.group.name != "decode-0" }
@@ -84,8 +77,7 @@ import WireProtocol
         var cluster = try Cluster(.twoPrefills, nodes: 6, ownStore)
         cluster.settle()
         let first = cluster.processes(of: "prefill-0")
-        let hung = try #require(
-            cluster.processes(of: "prefill-1").first { $0.shard.rank == .master })
+        let hung = try #require(cluster.processes(of: "prefill-1").first { $0.shard.rank == .master })
         cluster.simulation.wedge(cluster.index(hung.node), hung.shard)
         cluster.wait { (try? $0.group("prefill-1", by: 0).state) == .degraded }
         let new = try changed(cluster, "environment: {GLM_REHEARSAL_MARK: \"1\"}")
@@ -114,20 +106,16 @@ import WireProtocol
         cluster.wait(.seconds(120)) { self.isDone($0, 2) }
     }
 
-    @Test func `a node that returns does not undo an apply with the file that all nodes have`()
-        throws
-    {
+    @Test func `a node that returns does not undo an apply with the file that all nodes have`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 5)
         cluster.settle()
         let gone = cluster.spare
         let file = try changed(cluster, "roles: {decode: {environment: {GLM_REHEARSAL_MARK: 1}}}")
-        let applied = try changed(
-            cluster, "roles: {decode: {environment: {GLM_REHEARSAL_MARK: 2}}}")
+        let applied = try changed(cluster, "roles: {decode: {environment: {GLM_REHEARSAL_MARK: 2}}}")
         cluster.simulation.crashHost(gone)
         for index in cluster.indices { cluster.simulation.replaceFile(of: index, by: file) }
         cluster.pass(.seconds(20))
-        #expect(
-            try cluster.ask(cluster.follower, .propose(.apply(applied))).isAccepted)
+        #expect(try cluster.ask(cluster.follower, .propose(.apply(applied))).isAccepted)
         cluster.wait(.seconds(120)) { self.isDone($0, 2) }
         let running = cluster.processes
         cluster.simulation.repair { $0.boot(gone) }
@@ -158,8 +146,7 @@ import WireProtocol
         new.policy.timing.unresponsiveAfter = .seconds(40)
         #expect(try apply(&cluster, new).isAccepted)
         cluster.wait { self.isDone($0, 2) }
-        let hung = try #require(
-            cluster.processes(of: "decode-0").first { $0.shard.rank == .master })
+        let hung = try #require(cluster.processes(of: "decode-0").first { $0.shard.rank == .master })
         cluster.simulation.wedge(cluster.index(hung.node), hung.shard)
         // With the old time, the worker would have given up the engine by now.
         cluster.pass(.seconds(30))
@@ -172,8 +159,7 @@ import WireProtocol
     @Test func `a comparison shows every change and restarts nothing`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
-        let new = try changed(
-            cluster, "roles: {decode: {environment: {GLM_REHEARSAL_MARK: \"1\"}}}")
+        let new = try changed(cluster, "roles: {decode: {environment: {GLM_REHEARSAL_MARK: \"1\"}}}")
         let answer = try cluster.ask(cluster.follower, .compare(new))
         guard case .document(let result) = answer else {
             Issue.record("\(answer)")
@@ -194,11 +180,9 @@ import WireProtocol
     @Test func `a comparison does not move a group whose agent is absent`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 5)
         cluster.settle()
-        let away = try #require(
-            try cluster.nodes(of: "prefill-0").first { $0 != cluster.leader })
+        let away = try #require(try cluster.nodes(of: "prefill-0").first { $0 != cluster.leader })
         let asked = try #require(cluster.indices.first { $0 != away && $0 != cluster.leader })
-        let new = try changed(
-            cluster, "roles: {decode: {environment: {GLM_REHEARSAL_MARK: \"1\"}}}")
+        let new = try changed(cluster, "roles: {decode: {environment: {GLM_REHEARSAL_MARK: \"1\"}}}")
         cluster.simulation.crashAgent(away)
         cluster.pass(.seconds(10))
         guard case .document(let result) = try cluster.ask(asked, .compare(new)) else {
@@ -213,12 +197,10 @@ import WireProtocol
         _ = try log.plan()
         let old = log.configuration.deployment
         let new = Deployment(
-            profile: old.profile, modelPath: old.modelPath,
-            engine: .command(["in-container"]), policy: old.policy)
+            profile: old.profile, modelPath: old.modelPath, engine: .command(["in-container"]), policy: old.policy)
         func preview() -> PeerAnswer {
             DeploymentPreview(
-                admission: Controller(log.view, term: log.consensus.term, seed: 1).admission(
-                    seeing: log.view)
+                admission: Controller(log.view, term: log.consensus.term, seed: 1).admission(seeing: log.view)
             ).answer(for: new)
         }
         #expect(preview().refusal == .unsafe)
@@ -228,9 +210,7 @@ import WireProtocol
             return
         }
         let ranks = result.tree["groups"]?[0]?["ranks"]
-        #expect(
-            ranks?[0]?["difference"]?["argv"]?[0]?["new"]?[0]?.stringValue == "in-container",
-            "\(result)")
+        #expect(ranks?[0]?["difference"]?["argv"]?[0]?["new"]?[0]?.stringValue == "in-container", "\(result)")
     }
 
 }

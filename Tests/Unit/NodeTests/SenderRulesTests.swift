@@ -62,8 +62,7 @@ import WireProtocol
         let machine = try cluster.machine(victim)
         var stopped = machine.state
         stopped.apply(.stop(nil), Stamp(time))
-        let stop = Replica(on: cluster.simulation.hosts[victim].disk).transaction(to: stopped)
-            .encoded
+        let stop = Replica(on: cluster.simulation.hosts[victim].disk).transaction(to: stopped).encoded
         lie(append(stop, to: machine, term: machine.consensus.term.next), to: [victim, leader])
         for index in [victim, leader] {
             let after = try cluster.machine(index)
@@ -83,8 +82,7 @@ import WireProtocol
     }
 
     @Test mutating func `a forged roster counts only until the node follows the leader`() throws {
-        var update = try RosterUpdate(
-            serial: 1 << 60, nodes: cluster.machine(victim).members, fences: [])
+        var update = try RosterUpdate(serial: 1 << 60, nodes: cluster.machine(victim).members, fences: [])
         update.credentials = [liar: Credential(key: NodeKey("second key"))]
         cluster.simulation.crashAgent(victim)
         cluster.simulation.startAgent(victim)
@@ -101,9 +99,7 @@ import WireProtocol
         #expect(try cluster.machine(leader).rejectedMessages[liar] == 30)
     }
 
-    @Test mutating func `a node cannot fill the agreed state with groups or with large orders`()
-        throws
-    {
+    @Test mutating func `a node cannot fill the agreed state with groups or with large orders`() throws {
         let names = ["../x"] + (0..<1100).map { "invented-\($0)" }
         for start in stride(from: 0, to: names.count, by: 250) {
             let shards = names[start...].prefix(250).map {
@@ -112,19 +108,15 @@ import WireProtocol
                     state: .stopped, processID: nil, since: time)
             }
             var report = try cluster.machine(leader).ownReport
-            report = NodeReport(
-                node: liar, applied: report.applied,
-                shards: shards, notes: [], metrics: [])
-            cluster.simulation.give(
-                .frame(WireMessage.report(report).frame, from: liar), to: leader)
+            report = NodeReport(node: liar, applied: report.applied, shards: shards, notes: [], metrics: [])
+            cluster.simulation.give(.frame(WireMessage.report(report).frame, from: liar), to: leader)
             cluster.pass(.seconds(1))
         }
         // A full state is slow to simulate.
         let large = Order.record(.external(String(repeating: "x", count: 9000)))
         lie(.request(RequestID(1), .propose(large)), to: [leader], times: 3)
         let node = ConfiguredNode(
-            node: NodeID("new"), address: "127.0.0.99",
-            superPod: String(repeating: "x", count: 9000))
+            node: NodeID("new"), address: "127.0.0.99", superPod: String(repeating: "x", count: 9000))
         lie(.request(RequestID(2), .propose(.members(.add(node)))), to: [leader], times: 3)
         let state = try cluster.machine(leader).state
         #expect(!state.roster.contains(node.node))
@@ -142,15 +134,10 @@ import WireProtocol
             return actions.count { if case .examine = $0 { true } else { false } }
         }
         let questions = (1...100).map {
-            NodeInput.frame(
-                WireMessage.request(RequestID($0), .examine(.facts(launchOf: nil))).frame,
-                from: liar)
+            NodeInput.frame(WireMessage.request(RequestID($0), .examine(.facts(launchOf: nil))).frame, from: liar)
         }
         #expect(examinations(after: questions) == Requests.workLimit)
-        #expect(
-            examinations(after: [.found(.peer(liar, RequestID(1)), .accepted(.done))] + questions)
-                == 1
-        )
+        #expect(examinations(after: [.found(.peer(liar, RequestID(1)), .accepted(.done))] + questions) == 1)
     }
 
     @Test mutating func `a follower cannot tell another node that it was removed`() throws {
@@ -172,12 +159,9 @@ import WireProtocol
     }
 
     @Test(arguments: [MemberState.left, .dead, .suspect], [UInt64.max / 4, UInt64.max / 2])
-    mutating func `gossip cannot declare a healthy node gone`(
-        state: MemberState, incarnation: UInt64
-    ) throws {
+    mutating func `gossip cannot declare a healthy node gone`(state: MemberState, incarnation: UInt64) throws {
         let node = NodeID(cluster.name(victim))
-        let update = MemberUpdate(
-            node: node, state: state, incarnation: Incarnation(incarnation), source: node)
+        let update = MemberUpdate(node: node, state: state, incarnation: Incarnation(incarnation), source: node)
         lie(.swim(SwimMessage(.gossip, updates: [update])), to: [victim, leader])
         #expect(try cluster.machine(leader).membership.state(of: node) == .alive)
     }
@@ -196,8 +180,7 @@ import WireProtocol
         var machine = try cluster.machine(victim)
         let raft = machine.consensus
         let snapshot = Snapshot(index: LogIndex(9999), term: raft.term, state: [0xFF])
-        let message = RaftMessage(
-            term: raft.term, .installSnapshot(snapshot), cluster: raft.participants.cluster)
+        let message = RaftMessage(term: raft.term, .installSnapshot(snapshot), cluster: raft.participants.cluster)
         var actions: [NodeAction] = []
         let sender = NodeID(cluster.name(leader))
         machine.step(
@@ -207,8 +190,7 @@ import WireProtocol
         #expect(machine.rejectedMessages[sender] == 1)
     }
 
-    @Test func `a node starts nothing of an agreed deployment that its file does not allow`() throws
-    {
+    @Test func `a node starts nothing of an agreed deployment that its file does not allow`() throws {
         var log = try AgreedLog()
         let allowed = log.configuration.deployment
         var foreign = allowed
@@ -224,8 +206,7 @@ import WireProtocol
             _ = worker.step(input, seeing: log.view, into: &actions)
         }
         #expect(!actions.contains { if case .launch = $0 { true } else { false } })
-        #expect(
-            worker.currentReport[shard]?.reason?.text.contains("does not allow `sh -c id`") == true)
+        #expect(worker.currentReport[shard]?.reason?.text.contains("does not allow `sh -c id`") == true)
         #expect(worker.hostPlan().shards.isEmpty && worker.deployment == nil)
         #expect(worker.hostPlan().allowanceRefusal != nil)
     }

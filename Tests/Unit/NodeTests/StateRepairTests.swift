@@ -27,16 +27,13 @@ import Testing
             cluster.simulation.crashAgent(index)
             let old = try #require(cluster.simulation.hosts[index].disk.snapshot)
             cluster.simulation.hosts[index].disk.snapshot = Snapshot(
-                index: old.index, term: old.term, state: try change(old.state),
-                participants: old.participants)
+                index: old.index, term: old.term, state: try change(old.state), participants: old.participants)
         }
         for index in nodes { cluster.simulation.startAgent(index) }
         cluster.pass(.seconds(10))
     }
 
-    @Test mutating func `a follower whose store differs says so, and keeps the leader's snapshot`()
-        throws
-    {
+    @Test mutating func `a follower whose store differs says so, and keeps the leader's snapshot`() throws {
         let (follower, running) = (cluster.follower, cluster.processes)
         let path = Array(cluster.simulation.configuration.deployment.modelPath.utf8)
         try restart([follower]) { $0.replacing(path, with: path.dropLast() + [UInt8(ascii: "#")]) }
@@ -44,9 +41,7 @@ import Testing
         #expect(try cluster.machine(follower).state == agreed)
         #expect(try cluster.ask(follower, .propose(.start(nil))).isAccepted)
         cluster.pass(.seconds(5))
-        #expect(
-            Replica(on: cluster.simulation.hosts[follower].disk).state.deployment
-                == agreed.deployment)
+        #expect(Replica(on: cluster.simulation.hosts[follower].disk).state.deployment == agreed.deployment)
         let told = cluster.simulation.transcript.filter { $0.contains("the agreed state differed") }
         #expect(told.count == 1 && told[0].contains("\(cluster.name(follower)): "), "\(told)")
         let notes = try cluster.status(follower).noteTexts
@@ -54,9 +49,7 @@ import Testing
         #expect(cluster.processes == running)
     }
 
-    @Test mutating func `a row that the nodes cannot read is a note, and the cluster goes on`()
-        throws
-    {
+    @Test mutating func `a row that the nodes cannot read is a note, and the cluster goes on`() throws {
         try restart(Array(cluster.indices)) {
             var store = try StateStore(decoding: $0)
             store.apply(Transaction(basedOn: store.version, writes: [Write("event/new", [0xFF])]))
@@ -77,13 +70,10 @@ import Testing
         let running = cluster.processes
         try restart(Array(cluster.indices)) {
             var store = try StateStore(decoding: $0)
-            store.apply(
-                Transaction(basedOn: store.version, writes: [Write("instance/decode-0 a1", [0xFF])])
-            )
+            store.apply(Transaction(basedOn: store.version, writes: [Write("instance/decode-0 a1", [0xFF])]))
             return store.encoded
         }
         #expect(cluster.processes == running)
-        #expect(
-            cluster.simulation.transcript.contains { $0.contains("cannot read all agreed rows") })
+        #expect(cluster.simulation.transcript.contains { $0.contains("cannot read all agreed rows") })
     }
 }

@@ -11,12 +11,9 @@ import WireProtocol
 /// Tests the status report without the rest of the node machine.
 @Suite struct StatusReportTests {
     private func report(_ log: AgreedLog, notes: [NodeNote] = []) -> StatusReport {
-        let own = NodeReport(
-            node: log.configuration.local, applied: .zero, shards: [],
-            notes: notes)
+        let own = NodeReport(node: log.configuration.local, applied: .zero, shards: [], notes: notes)
         return StatusReport(
-            view: log.view, consensus: log.consensus, membership: log.directory.membership,
-            ownReport: own)
+            view: log.view, consensus: log.consensus, membership: log.directory.membership, ownReport: own)
     }
 
     @Test func `without a plan the status gives the reason`() throws {
@@ -33,24 +30,18 @@ import WireProtocol
         let status = report(log).status
         let groups = plan.groups.filter { $0.role != .router }
         #expect(status.groups.map(\.name) == groups.map(\.name.name))
-        #expect(
-            status.groups.map { $0.ranks.map(\.node) }
-                == groups.map { $0.ranks.map(\.node.name) })
+        #expect(status.groups.map { $0.ranks.map(\.node) } == groups.map { $0.ranks.map(\.node.name) })
     }
 
     @Test
-    func `a secret that some nodes reject is a note, and one that all reject is the first reason`()
-        throws
-    {
+    func `a secret that some nodes reject is a note, and one that all reject is the first reason`() throws {
         let log = try AgreedLog()
         let others = log.view.contacts.names.filter { $0 != log.configuration.local }
         var report = report(log)
         report.agent.rejectingSecret = [others[0]]
         #expect(report.connectionProblems == [.secretDiffers(from: [others[0]])])
         #expect(report.blockingConnectionProblems.isEmpty)
-        #expect(
-            report.status.noteTexts.contains { $0.hasPrefix("this node and node-2 have different") }
-        )
+        #expect(report.status.noteTexts.contains { $0.hasPrefix("this node and node-2 have different") })
         report.agent.rejectingSecret = others
         #expect(report.connectionProblems.isEmpty)
         #expect(report.status.reasons.first == ConnectionProblem.secretRejectedByAll.text)
@@ -58,17 +49,13 @@ import WireProtocol
 
     @Test func `a reader without the logs gets a logged error without its line`() throws {
         let shard = ShardID(group: GroupName("decode-0"), generation: Generation(1), rank: .master)
-        let note = NodeNote.loggedError(
-            shard, kind: "error-line", line: "secret", frame: nil, count: 3)
+        let note = NodeNote.loggedError(shard, kind: "error-line", line: "secret", frame: nil, count: 3)
         let texts = report(try AgreedLog(), notes: [note]).withoutEngineText.status.noteTexts
         #expect(texts.contains { $0.contains(", 3 times; `glm-agent explain") }, "\(texts)")
     }
 
     @Test(arguments: [
-        (
-            NodeNote.planWaits(.firstReport(NodeID("a"))),
-            "no new plan can be made: waits for the first report of a"
-        ),
+        (NodeNote.planWaits(.firstReport(NodeID("a"))), "no new plan can be made: waits for the first report of a"),
         (.untuned(setting: "swap", wasTried: true), "host setting not applied: swap"),
         (
             .failingWebhook(name: "ops", error: "HTTP 404"),

@@ -13,9 +13,7 @@ import WireProtocol
 
 @Suite struct StatusTests {
     @Test
-    func `a new leader counts only the voters that are present`()
-        throws
-    {
+    func `a new leader counts only the voters that are present`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 5)
         cluster.settle()
         let first = try #require(cluster.leader)
@@ -35,8 +33,7 @@ import WireProtocol
         }
     }
 
-    @Test func `without a quorum the status names the missing voters and the needed number`() throws
-    {
+    @Test func `without a quorum the status names the missing voters and the needed number`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 5)
         cluster.settle()
         for index in 2..<5 { cluster.simulation.crashHost(index) }
@@ -70,8 +67,7 @@ import WireProtocol
         var cluster = try Cluster(.onePrefill, nodes: 5)
         cluster.settle()
         cluster.simulation.crashHost(try #require(cluster.leader))
-        let reasons = try reasonsWithoutLeader(
-            &cluster, for: .seconds(10), every: .milliseconds(10))
+        let reasons = try reasonsWithoutLeader(&cluster, for: .seconds(10), every: .milliseconds(10))
         #expect(
             reasons.contains {
                 $0.hasSuffix("; they are electing a leader, which takes a few seconds")
@@ -84,8 +80,7 @@ import WireProtocol
         for index in 0..<3 { cluster.simulation.crashHost(index) }
         cluster.simulation.loseDisk(2)
         cluster.simulation.repair { $0.boot(2) }
-        let reasons = try reasonsWithoutLeader(
-            &cluster, for: .seconds(40), every: .milliseconds(200))
+        let reasons = try reasonsWithoutLeader(&cluster, for: .seconds(40), every: .milliseconds(200))
         #expect(cluster.leader == nil)
         #expect(
             reasons.contains(
@@ -96,9 +91,7 @@ import WireProtocol
         #expect(notes.contains { $0.contains("knows again what is agreed. Leave") }, "\(notes)")
     }
 
-    @Test func `the status marks the spares, and shows each taint with its cause and its end`()
-        throws
-    {
+    @Test func `the status marks the spares, and shows each taint with its cause and its end`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 7)
         cluster.settle()
         #expect(try cluster.ask(0, .propose(.cordon(NodeID("node-7"), .cordon))).isAccepted)
@@ -115,8 +108,7 @@ import WireProtocol
                 cause: .failures, effect: .preferNoSchedule,
                 why: "the failures of decode-0 point to it",
                 until: crash.time + FailureSeries.memory),
-            .init(
-                cause: .order, effect: .noSchedule, why: "an operator has cordoned it", until: nil),
+            .init(cause: .order, effect: .noSchedule, why: "an operator has cordoned it", until: nil),
         ]
         #expect(members.map(\.taints) == [[], [], [], [taints[0]], [], [], [taints[1]]])
     }
@@ -144,8 +136,7 @@ import WireProtocol
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         for index in [0, 2, 3] {
-            cluster.simulation.give(
-                .noted([.untuned(setting: "swap is on", wasTried: false)]), to: index)
+            cluster.simulation.give(.noted([.untuned(setting: "swap is on", wasTried: false)]), to: index)
         }
         cluster.simulation.give(.noted([.missingScript(path: "/a.sh")]), to: 1)
         cluster.pass(.seconds(5))
@@ -164,8 +155,7 @@ import WireProtocol
         cluster.simulation.give(.noted([.untuned(setting: "swap is on", wasTried: false)]), to: 0)
         for index in 1...3 {
             let node = NodeID("node-\(index + 1)")
-            cluster.simulation.give(
-                .noted([.notAllowed(.unlisted("/data/next", in: .settings, on: node))]), to: index)
+            cluster.simulation.give(.noted([.notAllowed(.unlisted("/data/next", in: .settings, on: node))]), to: index)
         }
         cluster.pass(.seconds(5))
         let notes = try cluster.status(0).notes
@@ -173,9 +163,7 @@ import WireProtocol
         #expect(notes.first?.nodes == ["node-2", "node-3", "node-4"])
     }
 
-    @Test func `files with a deployment that was never applied are one note, until it is applied`()
-        throws
-    {
+    @Test func `files with a deployment that was never applied are one note, until it is applied`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
         var new = try cluster.machine(0).configuration.deployment
@@ -204,9 +192,7 @@ import WireProtocol
         #expect(machine.planNotes == ["only a leader can plan, and there is none: \(missing)"])
         let status = try cluster.status(0)
         #expect(status.profile == nil)
-        #expect(
-            status.noteTexts.first?.contains(Shape.onePrefill.rawValue) == true,
-            "\(status.noteTexts)")
+        #expect(status.noteTexts.first?.contains(Shape.onePrefill.rawValue) == true, "\(status.noteTexts)")
         #expect(status.quorum.why == missing)
         #expect(status.reasons.count == 1, "the plan waits for the leader alone: \(status.reasons)")
     }

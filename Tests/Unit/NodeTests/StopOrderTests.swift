@@ -32,9 +32,7 @@ import Testing
         #expect(masterAtStopOfRank1(&cluster) == nil)
         let isStop = order == .stop(Self.decode)
         cluster.wait {
-            isStop
-                ? $0.processes(of: "decode-0").isEmpty
-                : (try? $0.group("decode-0", by: nodes[1]).generation) == 2
+            isStop ? $0.processes(of: "decode-0").isEmpty : (try? $0.group("decode-0", by: nodes[1]).generation) == 2
         }
     }
 

@@ -1,4 +1,5 @@
-// Tests that orders cost no request: the successor serves before its predecessor ends, also if something fails meanwhile.
+// Tests that orders cost no request: the successor serves before its predecessor ends, also if something fails
+// meanwhile.
 
 import Base
 import ClusterState
@@ -34,13 +35,13 @@ import Testing
         case "weights": new.modelPath += "-new"
         default:
             let role = try #require(new.profile.roles.firstIndex { $0.role.rawValue == words[1] })
-            new.profile.roles[role].environment.append(
-                NamedValue("GLM_REHEARSAL_CHANGE_\(cluster.launches)", "1"))
+            new.profile.roles[role].environment.append(NamedValue("GLM_REHEARSAL_CHANGE_\(cluster.launches)", "1"))
         }
         #expect(try cluster.ask(0, .propose(action ?? .apply(new, Self.careful))).isAccepted)
     }
 
-    /// Continues until the condition holds. A client must get an answer all the time, except while a router changes its pair.
+    /// Continues until the condition holds. A client must get an answer all the time, except while a router changes its
+    /// pair.
     private func keepServing(
         _ cluster: inout Cluster, until isDone: (Cluster) -> Bool = { $0.simulation.hasConverged }
     ) {
@@ -79,9 +80,7 @@ import Testing
     }
 
     @Test(arguments: [Shape.fourPrefills, .twoPrefills, .onePrefill])
-    func `decode changes again and again without reaching the limit of MemFabric`(shape: Shape)
-        throws
-    {
+    func `decode changes again and again without reaching the limit of MemFabric`(shape: Shape) throws {
         var cluster = try settled(shape, nodes: 6)
         for _ in 1...3 {
             try order("change decode", &cluster)
@@ -90,16 +89,12 @@ import Testing
     }
 
     @Test(arguments: ["change decode", "weights", "change prefill"])
-    func `a revision that does not start is rolled back, and the old one never stops serving`(
-        text: String
-    ) throws {
+    func `a revision that does not start is rolled back, and the old one never stops serving`(text: String) throws {
         let failing = text == "change prefill" ? "prefill-0" : "decode-0"
         var cluster = try settled(.fourPrefills, nodes: 6) {
             $0.failsAtStart = { $0.group.name == failing && $0.generation == Generation(2) }
         }
-        let (old, decode) = (
-            try cluster.machine(0).state.deployment, cluster.processes(of: "decode-0")
-        )
+        let (old, decode) = (try cluster.machine(0).state.deployment, cluster.processes(of: "decode-0"))
         try order(text, &cluster)
         keepServing(&cluster) {
             (try? $0.machine(0).state.revision) == 3 && $0.simulation.hasConverged
@@ -111,9 +106,7 @@ import Testing
         keepServing(&cluster)
     }
 
-    @Test func `a change waits after a new group has failed, until that has served for the hold`()
-        throws
-    {
+    @Test func `a change waits after a new group has failed, until that has served for the hold`() throws {
         var cluster = try settled(.fourPrefills, nodes: 6) {
             $0.deployment.policy.timing.returnHold = .seconds(60)
         }
@@ -138,9 +131,7 @@ import Testing
         let leader = try #require(cluster.leader)
         let status = try cluster.status(leader)
         #expect(status.service.cause == .change && status.service.waitsFor == .change)
-        #expect(
-            try cluster.group("prefill-3", by: leader).why.contains(
-                "lent to the change of decode-0"))
+        #expect(try cluster.group("prefill-3", by: leader).why.contains("lent to the change of decode-0"))
     }
 
     @Test(arguments: [0, 1])
@@ -158,8 +149,7 @@ import Testing
     }
 
     @Test(arguments: ["stop", "restart", "apply"])
-    func `an order with at-once ends a group that still finishes its requests`(order: String) throws
-    {
+    func `an order with at-once ends a group that still finishes its requests`(order: String) throws {
         var cluster = try settled(.fourPrefills, nodes: 6) {
             $0.deployment.policy.timing.drainTimeout = .seconds(900)
         }
@@ -192,9 +182,7 @@ import Testing
         #expect(try cluster.machine(0).state.provenRevision == 2)
     }
 
-    @Test func `a group stays if its successor loses a node, and changes when the node is back`()
-        throws
-    {
+    @Test func `a group stays if its successor loses a node, and changes when the node is back`() throws {
         var cluster = try settled(.onePrefill, nodes: 6)
         let old = cluster.processes(of: "decode-0")
         try order("change decode", &cluster)
@@ -248,9 +236,7 @@ import Testing
         #expect(events.contains { $0.kind == .admitted && $0.group == GroupName("prefill-1") })
     }
 
-    @Test func `a group that finishes its requests gives way if the service needs its nodes`()
-        throws
-    {
+    @Test func `a group that finishes its requests gives way if the service needs its nodes`() throws {
         var cluster = try settled(.fourPrefills, nodes: 6) {
             $0.deployment.policy.timing.drainTimeout = .seconds(900)
         }
@@ -275,15 +261,13 @@ import Testing
         #expect(rollout.isHalted && rollout.waits?.contains("only with an interruption") == true)
     }
 
-    @Test func `a predecessor stays while a router without its agent sends requests to it`() throws
-    {
+    @Test func `a predecessor stays while a router without its agent sends requests to it`() throws {
         var cluster = try settled(.onePrefill, nodes: 6)
         let router = try cluster.nodes(of: "router")[0]
         let old = cluster.processes(of: "decode-0")
         cluster.simulation.crashAgent(router)
         cluster.pass(.seconds(15))
-        #expect(
-            try cluster.ask(5, .propose(.restart(GroupName("decode-0"), Self.careful))).isAccepted)
+        #expect(try cluster.ask(5, .propose(.restart(GroupName("decode-0"), Self.careful))).isAccepted)
         let end = cluster.simulation.now + .seconds(60)
         keepServing(&cluster) { $0.simulation.now > end }
         #expect(cluster.processes(of: "decode-0") == old, "a router without its agent uses them")
@@ -305,9 +289,7 @@ import Testing
     }
 
     @Test(arguments: ["drain node-6", "restart decode-0"])
-    func `an order is given up if the successor fails for good, and the lenders load again`(
-        text: String
-    ) throws {
+    func `an order is given up if the successor fails for good, and the lenders load again`(text: String) throws {
         var cluster = try settled(.fourPrefills, nodes: 7) {
             $0.deployment.policy.timing.restartBudget = 2
             $0.failsAtStart = { $0.group.name == "decode-0" && $0.generation > Generation(1) }

@@ -33,10 +33,8 @@ extension Cluster {
     fileprivate mutating func survey(_ index: Int = 0, _ defect: Defect? = nil) throws {
         simulation.hosts[index].defect = defect
         for index in indices where simulation.hosts[index].isAgentUp {
-            let found = simulation.facts(
-                for: try machine(index).hostPlan(), launchOf: nil, on: index)
-            simulation.give(
-                .inventoried(found.inventory.digest, document: Document(found)), to: index)
+            let found = simulation.facts(for: try machine(index).hostPlan(), launchOf: nil, on: index)
+            simulation.give(.inventoried(found.inventory.digest, document: Document(found)), to: index)
         }
         pass(Worker.inventoryPause + .seconds(2))
     }
@@ -54,9 +52,7 @@ extension Cluster {
 }
 
 @Suite struct SurveyTests {
-    private func serving(_ shape: Shape = .onePrefill, nodes: Int, hasFallback: Bool = false) throws
-        -> Cluster
-    {
+    private func serving(_ shape: Shape = .onePrefill, nodes: Int, hasFallback: Bool = false) throws -> Cluster {
         var cluster = try Cluster(shape, nodes: nodes) {
             $0.hasFallback = hasFallback
             $0.deployment.engine = .sglang
@@ -105,9 +101,7 @@ extension Cluster {
         #expect(try cluster.taints(of: 4).isEmpty && cluster.cost(.decode) == "full 1")
     }
 
-    @Test func `a spare without the weights is useless, unless the nodes that serve lack them too`()
-        throws
-    {
+    @Test func `a spare without the weights is useless, unless the nodes that serve lack them too`() throws {
         var cluster = try serving(nodes: 5)
         let path = try #require(try cluster.machine(0).state.deployment?.modelPath)
         cluster.simulation.hosts[4].missingWeights = [path]
@@ -129,20 +123,15 @@ extension Cluster {
     }
 
     @Test(arguments: [(Shape.onePrefill, 5), (.fourPrefills, 7)])
-    func `a spare with another driver is better than a fallback or a lent node`(
-        shape: Shape, nodes: Int
-    ) throws {
+    func `a spare with another driver is better than a fallback or a lent node`(shape: Shape, nodes: Int) throws {
         var cluster = try serving(shape, nodes: nodes, hasFallback: true)
         let (spare, others) = (nodes - 1, cluster.processes(outside: "decode-0"))
         try cluster.survey(spare, otherDriver)
         cluster.simulation.crashHost(spare - 1)
         cluster.wait(.seconds(40)) {
-            (try? $0.group("decode-0", by: 0)).map { $0.generation == 2 && $0.state == .ready }
-                ?? false
+            (try? $0.group("decode-0", by: 0)).map { $0.generation == 2 && $0.state == .ready } ?? false
         }
-        #expect(
-            try cluster.nodes(of: "decode-0").contains(spare)
-                && cluster.processes(outside: "decode-0") == others)
+        #expect(try cluster.nodes(of: "decode-0").contains(spare) && cluster.processes(outside: "decode-0") == others)
     }
 
     @Test func `a useless spare does not delay the fallback`() throws {
@@ -160,8 +149,7 @@ extension Cluster {
         cluster.simulation.hosts[3].defect = { $0.sharedMemoryBytes = .known(1 << 20) }
         try cluster.killShard("decode-0", rank: 0)
         cluster.wait(.seconds(20)) {
-            (try? $0.group("decode-0", by: 0)).map { $0.generation == 2 && $0.state == .ready }
-                ?? false
+            (try? $0.group("decode-0", by: 0)).map { $0.generation == 2 && $0.state == .ready } ?? false
         }
         #expect(try cluster.nodes(of: "decode-0") == [2, nodes - 1])
     }
@@ -178,8 +166,7 @@ extension Cluster {
         cluster.simulation.startAgent(leader)
         try cluster.killShard("decode-0", rank: 0)
         cluster.wait(.seconds(40)) {
-            (try? $0.group("decode-0", by: 0)).map { $0.generation == 2 && $0.state == .ready }
-                ?? false
+            (try? $0.group("decode-0", by: 0)).map { $0.generation == 2 && $0.state == .ready } ?? false
         }
     }
 
@@ -204,9 +191,7 @@ extension Cluster {
     @Test(arguments: [
         ("A4025021", []), ("12345678", []), ("81078605", [ClusterStatus.Taint.Cause.risk]),
     ])
-    func `a lesser chip fault moves nothing`(code: String, taints: [ClusterStatus.Taint.Cause])
-        throws
-    {
+    func `a lesser chip fault moves nothing`(code: String, taints: [ClusterStatus.Taint.Cause]) throws {
         var cluster = try serving(nodes: 6)
         let running = cluster.processes
         try cluster.survey(3, chipFault(code))
@@ -215,9 +200,7 @@ extension Cluster {
     }
 
     @Test(arguments: [("8C084E00", 0), ("80E18402", 0), ("80CB8009", 160)])
-    func `a serious chip fault moves its group, the successor first`(
-        code: String, quietSeconds: Int
-    ) throws {
+    func `a serious chip fault moves its group, the successor first`(code: String, quietSeconds: Int) throws {
         var cluster = try serving(nodes: 6)
         let (running, downtime) = (cluster.processes, try cluster.status(0).service.downtimeSeconds)
         try cluster.survey(3, chipFault(code))
@@ -225,14 +208,10 @@ extension Cluster {
         #expect(quietSeconds == 0 || cluster.processes == running)
         cluster.wait(.seconds(60)) { $0.simulation.hosts[3].engines.isEmpty }
         cluster.settle()
-        #expect(
-            try cluster.taints(of: 3) == [.fault]
-                && cluster.status(0).service.downtimeSeconds == downtime)
+        #expect(try cluster.taints(of: 3) == [.fault] && cluster.status(0).service.downtimeSeconds == downtime)
     }
 
-    @Test func `the successor of a group with a chip fault is not planned on a useless spare`()
-        throws
-    {
+    @Test func `the successor of a group with a chip fault is not planned on a useless spare`() throws {
         var cluster = try serving(nodes: 6)
         try cluster.survey(4, otherHCCL)
         try cluster.survey(2, chipFault("8C084E00"))
@@ -242,9 +221,7 @@ extension Cluster {
     }
 
     @Test(arguments: [4, 5])
-    func `a serious chip fault does not interrupt a service that has no room for a successor`(
-        nodes: Int
-    ) throws {
+    func `a serious chip fault does not interrupt a service that has no room for a successor`(nodes: Int) throws {
         var cluster = try serving(nodes: nodes)
         let running = cluster.processes
         try cluster.survey(3, chipFault("80E18402"))
@@ -252,8 +229,7 @@ extension Cluster {
         #expect(try cluster.processes == running && cluster.taints(of: 3) == [.fault])
         try cluster.killShard("decode-0", rank: 0)
         cluster.wait(.seconds(40)) {
-            (try? $0.group("decode-0", by: 0)).map { $0.generation == 2 && $0.state == .ready }
-                ?? false
+            (try? $0.group("decode-0", by: 0)).map { $0.generation == 2 && $0.state == .ready } ?? false
         }
         #expect(try cluster.nodes(of: "decode-0") == [2, nodes - 1])
     }

@@ -22,9 +22,7 @@ import WireProtocol
 
     /// A node with a rank that is not the leader.
     private func holder(_ cluster: Cluster) throws -> Int {
-        try #require(
-            cluster.processes.map { cluster.index($0.node) }.sorted().first { $0 != cluster.leader }
-        )
+        try #require(cluster.processes.map { cluster.index($0.node) }.sorted().first { $0 != cluster.leader })
     }
 
     @Test func `a leader that cannot reach a node transfers leadership to one that can`() throws {
@@ -67,8 +65,7 @@ import WireProtocol
         var cluster = try Cluster(.onePrefill, nodes: 7)
         cluster.settle()
         // Only one node can still reach this one, and it has no vote, so it cannot lead.
-        let far = try #require(
-            try cluster.nodes(of: "decode-0").first { $0 != cluster.leader }, "\(cluster.story)")
+        let far = try #require(try cluster.nodes(of: "decode-0").first { $0 != cluster.leader }, "\(cluster.story)")
         let relay = try #require(cluster.indices.last { $0 != far && $0 != cluster.leader })
         let node = NodeID(cluster.name(relay))
         let leader = try #require(cluster.leader)

@@ -80,8 +80,7 @@ import WireProtocol
         #expect(told.isEmpty && log.view.relevantPart(of: worker.currentReport) == before)
         log.pass(log.configuration.reportInterval)
         _ = step()
-        #expect(
-            told.contains(.report(worker.currentReport)) && worker.currentReport.metrics == metrics)
+        #expect(told.contains(.report(worker.currentReport)) && worker.currentReport.metrics == metrics)
     }
 
     @Test(arguments: ["main", "0.5.20"])

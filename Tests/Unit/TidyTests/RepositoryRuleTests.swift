@@ -22,9 +22,7 @@ import Testing
     @Test func `Sources/README.md mentions every target`() {
         let map = SourceTree.text(of: "Sources/README.md")
         for target in SourceTree.targets {
-            #expect(
-                map.contains("`\(target.name)`"),
-                "Sources/README.md does not mention `\(target.name)`")
+            #expect(map.contains("`\(target.name)`"), "Sources/README.md does not mention `\(target.name)`")
         }
     }
 

@@ -1,5 +1,5 @@
-// Finds the beginning and end of functions by the formatter's style: the closing brace of a
-// declaration has the same indentation as its first word.
+// Finds the beginning and end of functions by the formatter's style: the closing brace of a declaration has the same
+// indentation as its first word.
 
 /// A function, initialiser or accessor that spans more than one line.
 struct FunctionSpan: Sendable, CustomStringConvertible {
@@ -13,8 +13,8 @@ struct FunctionSpan: Sendable, CustomStringConvertible {
 }
 
 extension SourceFile {
-    /// Every function of the file. A function inside a multi-line string may be missed, but no
-    /// function appears longer than it is.
+    /// Every function of the file. A function inside a multi-line string may be missed, but no function appears longer
+    /// than it is.
     var functions: [FunctionSpan] {
         var spans: [FunctionSpan] = []
         for (index, line) in lines.enumerated() where Self.opensFunction(line) {
@@ -25,10 +25,7 @@ extension SourceFile {
                     || candidate == line && candidate.hasSuffix("}")
             }
             guard let end else { continue }
-            spans.append(
-                FunctionSpan(
-                    file: path, line: index + 1, length: end - index + 1,
-                    declaration: line.trimmed))
+            spans.append(FunctionSpan(file: path, line: index + 1, length: end - index + 1, declaration: line.trimmed))
         }
         return spans
     }

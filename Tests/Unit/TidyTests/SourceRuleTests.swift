@@ -1,5 +1,5 @@
-// Rules for the source code, which a reviewer would otherwise check by hand. Each failure names the
-// place and the remedy.
+// Rules for the source code, which a reviewer would otherwise check by hand. Each failure names the place and the
+// remedy.
 
 import Testing
 
@@ -18,8 +18,7 @@ import Testing
 
     @Test func `no file imports Foundation`() {
         for file in SourceTree.swiftFiles where file.imports.contains("Foundation") {
-            Issue.record(
-                "\(file): import FoundationEssentials, or do without: Foundation brings ICU")
+            Issue.record("\(file): import FoundationEssentials, or do without: Foundation brings ICU")
         }
     }
 
@@ -41,8 +40,7 @@ import Testing
     @Test func `a target uses only targets from its own directory or those below it`() {
         let rooms = SourceTree.names(in: "Sources").filter { $0 != "README.md" }
         #expect(rooms == SourceTree.rooms.sorted())
-        let floors = Dictionary(
-            uniqueKeysWithValues: SourceTree.targets.map { ($0.name, $0.floor) })
+        let floors = Dictionary(uniqueKeysWithValues: SourceTree.targets.map { ($0.name, $0.floor) })
         for file in SourceTree.swiftFiles {
             guard let floor = file.target?.floor else { continue }
             for name in file.imports where floors[name, default: 0] > floor {
@@ -54,9 +52,7 @@ import Testing
     @Test func `the state store imports nothing that could decide`() {
         for file in SourceTree.swiftFiles(ofTargets: ["StateStore"]) {
             for name in file.imports where !["Base", "CBOR"].contains(name) {
-                Issue.record(
-                    "\(file) imports \(name): a replica only stores rows, so use only Base and CBOR"
-                )
+                Issue.record("\(file) imports \(name): a replica only stores rows, so use only Base and CBOR")
             }
         }
     }
@@ -65,11 +61,8 @@ import Testing
         for file in SourceTree.swiftFiles(ofTargets: ["Supervision"])
         where !file.path.contains("/Views/") {
             for (index, line) in file.lines.enumerated()
-            where !line.trimmed.hasPrefix("//")
-                && line.replacing(/"[a-z_@]+"/, with: "").contains(/"|\.text\b/)
-            {
-                Issue.record(
-                    "\(file):\(index + 1): make it a case of a reason, and word it in Views")
+            where !line.trimmed.hasPrefix("//") && line.replacing(/"[a-z_@]+"/, with: "").contains(/"|\.text\b/) {
+                Issue.record("\(file):\(index + 1): make it a case of a reason, and word it in Views")
             }
         }
     }
@@ -94,8 +87,7 @@ import Testing
         for file in SourceTree.swiftFiles {
             for (index, line) in file.lines.enumerated()
             where marks.contains(where: { line.has($0) }) {
-                Issue.record(
-                    "\(file):\(index + 1): do it, or say in words what is not done and why")
+                Issue.record("\(file):\(index + 1): do it, or say in words what is not done and why")
             }
         }
     }
@@ -106,8 +98,7 @@ import Testing
         for file in SourceTree.swiftFiles where file.path.hasPrefix("Sources/") {
             for (index, line) in file.lines.enumerated() where line.has("/") || line.has("README") {
                 guard !line.trimmed.hasPrefix("//"), line.contains(places) else { continue }
-                Issue.record(
-                    "\(file):\(index + 1): say it, or point to `glm-agent help` or the manual page")
+                Issue.record("\(file):\(index + 1): say it, or point to `glm-agent help` or the manual page")
             }
         }
     }
@@ -121,8 +112,7 @@ import Testing
 }
 
 extension SourceFile {
-    /// The lines of a pure file that read a clock or use unseeded randomness. Lines are counted
-    /// from 1.
+    /// The lines of a pure file that read a clock or use unseeded randomness. Lines are counted from 1.
     fileprivate func worldlyLines() -> [(line: Int, why: String)] {
         let banned = [
             ("ContinuousClock", "time is an argument, not a clock"),

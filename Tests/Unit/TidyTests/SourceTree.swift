@@ -1,5 +1,5 @@
-// The files of the repository for these tests. They are read with the C library alone, because
-// Foundation is not allowed here either.
+// The files of the repository for these tests. They are read with the C library alone, because Foundation is not
+// allowed here either.
 
 import Glibc
 
@@ -20,8 +20,7 @@ struct SourceFile: Sendable, CustomStringConvertible {
         lines.compactMap { line -> String? in
             guard line.has("import") else { return nil }
             let words = line.split(separator: " ").map(String.init)
-            guard let index = words.firstIndex(of: "import"), index <= 2, !line.hasPrefix(" ")
-            else { return nil }
+            guard let index = words.firstIndex(of: "import"), index <= 2, !line.hasPrefix(" ") else { return nil }
             return words.last.map { String($0.prefix { $0 != "." }) }
         }
     }
@@ -47,8 +46,7 @@ enum SourceTree {
         "CommandLine",
     ]
 
-    /// All targets with their directories. A directory that itself contains source files is a
-    /// single target.
+    /// All targets with their directories. A directory that itself contains source files is a single target.
     static let targets = rooms.enumerated().flatMap { floor, room -> [SourceTarget] in
         let names = names(in: "Sources/\(room)")
         if names.contains(where: { $0.hasSuffix(".swift") }) {

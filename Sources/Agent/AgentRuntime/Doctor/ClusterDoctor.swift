@@ -23,8 +23,7 @@ final class ClusterDoctor {
 
     /// Only one examination of each kind runs at a time. Further callers get its result too.
     func diagnose(
-        _ options: DoctorOptions, onProgress: @escaping (String) -> Void,
-        completion: @escaping (DoctorReport) -> Void
+        _ options: DoctorOptions, onProgress: @escaping (String) -> Void, completion: @escaping (DoctorReport) -> Void
     ) {
         callers[options, default: []].append((onProgress, completion))
         guard callers[options]?.count == 1 else { return }

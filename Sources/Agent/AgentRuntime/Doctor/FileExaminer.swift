@@ -21,9 +21,7 @@ public final class FileExaminer {
     private let preflights: Preflights
 
     /// - Throws: why this host is no node of the file.
-    public init(_ loop: Loop, _ configuration: AgentConfiguration, environment: [String: String])
-        throws
-    {
+    public init(_ loop: Loop, _ configuration: AgentConfiguration, environment: [String: String]) throws {
         (own, interface) = try configuration.findOwnNode(on: .current())
         file = FileExamination(configuration.deployment, on: configuration.nodes)
         stateDirectory = configuration.stateDirectory

@@ -1,5 +1,5 @@
-// Publishes the inventory. The members get its digest by gossip, and the leader gets all of it. The dies are read every minute.
-// A whole inventory follows if they have changed, if the deployment has, and after a pause.
+// Publishes the inventory. The members get its digest by gossip, and the leader gets all of it. The dies are read every
+// minute. A whole inventory follows if they have changed, if the deployment has, and after a pause.
 
 import Planning
 import Ascend
@@ -58,8 +58,7 @@ final class InventoryPublisher {
         preflights.prepare { [driver] in
             driver.machine.hostPlan(for: .preflight(launchOf: nil), dialect: $0)
         }
-        guard let last, last.subject == subject(of: driver.machine.hostPlan()),
-            driver.loop.now < last.nextAt
+        guard let last, last.subject == subject(of: driver.machine.hostPlan()), driver.loop.now < last.nextAt
         else { return publish() }
         examiner.takeBriefInventory { [weak self] brief in
             let digest = last.inventory.digest.updated(by: brief)

@@ -39,9 +39,7 @@ public final class NodeExaminer {
     /// No ping starts after this time, because a late answer would be useless.
     private static let pingLimit = Duration.seconds(25)
 
-    public init(
-        _ loop: Loop, root: HostRoot, environment: [String: String], sourcesScripts: Bool = true
-    ) {
+    public init(_ loop: Loop, root: HostRoot, environment: [String: String], sourcesScripts: Bool = true) {
         self.loop = loop
         self.environment = environment
         self.sourcesScripts = sourcesScripts
@@ -66,8 +64,7 @@ public final class NodeExaminer {
     ) {
         let (shards, askedAt) = (plan.shards, loop.now)
         examineHost(
-            plan, isBeforeLaunch ? .launch : .whole, stateDirectory: stateDirectory,
-            isForPerson: !isBeforeLaunch
+            plan, isBeforeLaunch ? .launch : .whole, stateDirectory: stateDirectory, isForPerson: !isBeforeLaunch
         ) {
             [self] found in
             var found = found
@@ -107,9 +104,7 @@ public final class NodeExaminer {
                 // A container inherits nothing from the agent.
                 var found = NodeExamination(
                     inventory: inventory, environment: plan.engine.image == nil ? inherited : [])
-                found.engine =
-                    plan.engine.isSGLang
-                    ? .sglang : plan.engine == .rehearsal ? .rehearsal : .command
+                found.engine = plan.engine.isSGLang ? .sglang : plan.engine == .rehearsal ? .rehearsal : .command
                 (found.idle, found.modelPath) = (idle, plan.modelPath)
                 found.model = plan.engines.first.map {
                     ModelOptions(argv: $0.argv, diesOnNode: $0.schedulers?.count ?? 1)
@@ -128,17 +123,14 @@ public final class NodeExaminer {
 
     func request(for plan: HostPlan, _ scope: InventoryRequest.Scope = .whole) -> InventoryRequest {
         var request = InventoryRequest(
-            weights: plan.modelPath, python: plan.python,
-            sources: sourcesScripts ? plan.sources : [], scope: scope)
+            weights: plan.modelPath, python: plan.python, sources: sourcesScripts ? plan.sources : [], scope: scope)
         request.image = plan.engine.image
         request.searchPaths = plan.searchPaths
         return request
     }
 
     /// Equal requests for a whole inventory share one collection.
-    private func takeInventory(
-        _ asked: InventoryRequest, completion: @escaping (NodeInventory) -> Void
-    ) {
+    private func takeInventory(_ asked: InventoryRequest, completion: @escaping (NodeInventory) -> Void) {
         guard asked.scope == .whole else { return collector.collect(asked, completion: completion) }
         if let cached, cached.request == asked, loop.now - cached.at <= Self.maxAge {
             return loop.soon { completion(cached.found) }
@@ -154,9 +146,7 @@ public final class NodeExaminer {
     }
 
     /// The processes with the stamp of the agent that uses this state directory.
-    private func findOwnProcesses(
-        _ directory: String, completion: @escaping (OwnProcesses) -> Void
-    ) {
+    private func findOwnProcesses(_ directory: String, completion: @escaping (OwnProcesses) -> Void) {
         queue.compute({ OwnProcesses.find(stateDirectory: directory) }, then: completion)
     }
 
@@ -165,8 +155,7 @@ public final class NodeExaminer {
         let families = ["HCCL_", "ASCEND_", "GLOO_", "TP_", "SGLANG_", "PYTORCH_", "PYTHORCH_"]
         let agents = [NamedValue](byName: environment)
         return (engines.current?.value?.variables ?? agents).filter { variable in
-            families.contains { variable.name.hasPrefix($0) }
-                || variable.name.lowercased().hasSuffix("_proxy")
+            families.contains { variable.name.hasPrefix($0) } || variable.name.lowercased().hasSuffix("_proxy")
         }.map(\.masked)
     }
 
@@ -258,9 +247,7 @@ public final class NodeExaminer {
     }
 
     /// Connects to each endpoint. The result has the reason of each failure, and nil for each success.
-    private func dialAll(
-        _ endpoints: [Endpoint], from address: String, completion: @escaping ([String?]) -> Void
-    ) {
+    private func dialAll(_ endpoints: [Endpoint], from address: String, completion: @escaping ([String?]) -> Void) {
         endpoints.gather(
             { ports.dial($0, from: address, within: Self.dialLimit, completion: $1) },
             then: { completion($0.map { $0?.description }) })

@@ -19,9 +19,7 @@ final class NodeSurvey {
     private var waitsFor: Set<NodeID> = []
     private var ticker: LoopTimer?
 
-    init(
-        _ loop: Loop, nodes: [NodeID], ask: @escaping Ask, onProgress: @escaping (String) -> Void
-    ) {
+    init(_ loop: Loop, nodes: [NodeID], ask: @escaping Ask, onProgress: @escaping (String) -> Void) {
         self.loop = loop
         self.nodes = nodes
         self.ask = ask
@@ -32,8 +30,7 @@ final class NodeSurvey {
 
     /// Asks each of the nodes its question. Every node has an answer in the end, which may be a refusal.
     func put(
-        _ questions: [(node: NodeID, question: NodeQuestion)],
-        then next: @escaping ([NodeID: PeerAnswer]) -> Void
+        _ questions: [(node: NodeID, question: NodeQuestion)], then next: @escaping ([NodeID: PeerAnswer]) -> Void
     ) {
         waitsFor = Set(questions.map(\.node))
         questions.gather(

@@ -41,9 +41,7 @@ final class PlannedListeners {
 
     /// Listens on one free port of a range. If `isEphemeral`, the system chooses the port, as it does for the engine.
     /// The range counts as taken only if all its ports were tried. The result is nil if it is unknown.
-    func listen(
-        within ports: SearchedPorts, at address: String, isEphemeral: Bool = false
-    ) -> PlannedPort? {
+    func listen(within ports: SearchedPorts, at address: String, isEphemeral: Bool = false) -> PlannedPort? {
         if let known = searched[ports], case .tcp(let endpoint) = known.address {
             keep()
             return PlannedPort(endpoint, .free, of: ports)
@@ -66,8 +64,7 @@ final class PlannedListeners {
         }
         guard candidates.count == range.count else { return nil }
         let first = Endpoint(host: address, port: ports.range.first)
-        return PlannedPort(
-            first, .taken, reason: "and all other ports are taken too (\(ports))", of: ports)
+        return PlannedPort(first, .taken, reason: "and all other ports are taken too (\(ports))", of: ports)
     }
 
     private func keep() {

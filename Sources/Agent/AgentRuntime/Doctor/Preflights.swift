@@ -1,5 +1,5 @@
-// Keeps the results of the preflight. It takes as long as the import of SGLang, and the restart of a group must not wait
-// for that. So it runs once for each installation and command, and a spare runs it before it is needed.
+// Keeps the results of the preflight. It takes as long as the import of SGLang, and the restart of a group must not
+// wait for that. So it runs once for each installation and command, and a spare runs it before it is needed.
 
 import Ascend
 import Base

@@ -19,9 +19,7 @@ struct QuestionHandler {
     let faults: FaultInjector
     let notes: AgentNotes
 
-    func answer(
-        _ question: NodeQuestion, for plan: HostPlan, completion: @escaping (PeerAnswer) -> Void
-    ) {
+    func answer(_ question: NodeQuestion, for plan: HostPlan, completion: @escaping (PeerAnswer) -> Void) {
         switch question {
         // The other answers would be about the deployment of this node's file.
         case .facts, .software, .preflight:
@@ -42,14 +40,9 @@ struct QuestionHandler {
         }
     }
 
-    private func examine(
-        _ plan: HostPlan, isBeforeLaunch: Bool, completion: @escaping (NodeExamination) -> Void
-    ) {
+    private func examine(_ plan: HostPlan, isBeforeLaunch: Bool, completion: @escaping (NodeExamination) -> Void) {
         tuner.findUntuned { untuned in
-            examiner.examine(
-                plan, at: own.address, stateDirectory: stateDirectory,
-                isBeforeLaunch: isBeforeLaunch
-            ) {
+            examiner.examine(plan, at: own.address, stateDirectory: stateDirectory, isBeforeLaunch: isBeforeLaunch) {
                 var found = $0
                 found.interface = interface
                 found.untuned = untuned

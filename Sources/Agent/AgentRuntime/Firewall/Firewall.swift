@@ -1,5 +1,5 @@
-// Keeps the table of the firewall equal to the rules, as `firewall` says. The table stays when the agent ends. A failure
-// becomes a note, and stops no launch.
+// Keeps the table of the firewall equal to the rules, as `firewall` says. The table stays when the agent ends. A
+// failure becomes a note, and stops no launch.
 
 import Ascend
 import Base
@@ -36,13 +36,11 @@ final class Firewall {
         mode = configuration.firewall
         self.driver = driver
         self.notes = notes
-        table = FirewallTable(
-            driver.loop, root: configuration.root, stateDirectory: configuration.stateDirectory)
+        table = FirewallTable(driver.loop, root: configuration.root, stateDirectory: configuration.stateDirectory)
         queue = FileQueue(driver.loop)
         owners = ListenerOwners(stateDirectory: configuration.stateDirectory)
         let ports = [configuration.peerPort, configuration.httpListen?.port].compactMap { $0 }
-        configured = FirewallRules(
-            trusted: configuration.firewallTrusted, agentPorts: PortSet(each: ports))
+        configured = FirewallRules(trusted: configuration.firewallTrusted, agentPorts: PortSet(each: ports))
     }
 
     /// Removes the table of an earlier run, if nothing would keep it up to date.
@@ -75,8 +73,7 @@ final class Firewall {
                     ? .closed(spared: rules.spared.ranges)
                     : .open(
                         ports: rules.internalPorts.ranges,
-                        failure: failure
-                            ?? (mode == .apply ? "the agent waits for the agreed state" : nil)))
+                        failure: failure ?? (mode == .apply ? "the agent waits for the agreed state" : nil)))
         }
     }
 
@@ -99,13 +96,9 @@ final class Firewall {
         }
     }
 
-    private func load(
-        _ found: Result<ListenerOwners, UVError>, completion: @escaping (FirewallRules) -> Void
-    ) {
+    private func load(_ found: Result<ListenerOwners, UVError>, completion: @escaping (FirewallRules) -> Void) {
         var rules = configured
-        rules.follow(
-            driver.machine.state, members: driver.machine.members,
-            on: driver.machine.configuration.local)
+        rules.follow(driver.machine.state, members: driver.machine.members, on: driver.machine.configuration.local)
         switch found {
         case .success(let found): (owners, rules.listening) = (found, found.ports)
         case .failure(let error):
@@ -126,8 +119,7 @@ final class Firewall {
 
     private func note(_ failure: String?) {
         self.failure = failure
-        notes.set(
-            .firewall, failure.map { [.untuned(setting: "firewall: \($0)", wasTried: true)] } ?? [])
+        notes.set(.firewall, failure.map { [.untuned(setting: "firewall: \($0)", wasTried: true)] } ?? [])
     }
 }
 
@@ -175,8 +167,7 @@ struct ListenerOwners: Sendable {
             let remaining = try Listeners.ports()
             listeners = listeners.filter { remaining[$0.key] != nil }
             for inode in listeners.keys where known[inode] == nil {
-                next.known[inode] =
-                    shards.contains(inode) ? .shard : agent.contains(inode) ? .agent : .other
+                next.known[inode] = shards.contains(inode) ? .shard : agent.contains(inode) ? .agent : .other
             }
         }
         let owners = next.known.filter { listeners[$0.key] != nil }
@@ -188,8 +179,7 @@ struct ListenerOwners: Sendable {
         }
         next.known = owners
         next.ports = ListeningPorts(
-            shards: ports(of: .shard), others: ports(of: .other).union(Self.sshPorts),
-            ephemeral: PortSet([ephemeral]))
+            shards: ports(of: .shard), others: ports(of: .other).union(Self.sshPorts), ephemeral: PortSet([ephemeral]))
         return next
     }
 }

@@ -1,8 +1,8 @@
 // Who may reach which TCP port of this host, as a pure value.
 //
-// Engines choose many ports at random, and nftables can match the cgroup of a listener only from Linux 5.13. So the rules
-// close the whole ranges in advance, and spare the ports on which other programs listen. Thus a new listener of an engine
-// is closed from its first moment, also without an agent. The rules need no connection tracking.
+// Engines choose many ports at random, and nftables can match the cgroup of a listener only from Linux 5.13. So the
+// rules close the whole ranges in advance, and spare the ports on which other programs listen. Thus a new listener of
+// an engine is closed from its first moment, also without an agent. The rules need no connection tracking.
 
 import Ascend
 import Base
@@ -50,8 +50,8 @@ struct FirewallRules: Hashable, Sendable {
     var lines: [String] {
         let ours = possible.subtracting(spared)
         let open = service.union(agentPorts)
-        // Outgoing connections use the same ranges. So only a port that listens can refuse every packet, which also ends
-        // the connections that began before the rules.
+        // Outgoing connections use the same ranges. So only a port that listens can refuse every packet, which also
+        // ends the connections that began before the rules.
         func refuse(_ source: String, new: PortSet, all: PortSet) -> [String] {
             [(all, ""), (new, " tcp flags & (syn | ack) == syn")].filter { !$0.0.isEmpty }.map {
                 "\(source)tcp dport { \($0.0) }\($0.1) reject with tcp reset"
@@ -60,8 +60,7 @@ struct FirewallRules: Hashable, Sendable {
         let forRevoked = Self.sources(revoked).flatMap {
             refuse($0 + " ", new: ours, all: listening.shards.union(agentPorts))
         }
-        let accepted =
-            Self.sources(nodes) + trusted.map { "\($0.contains(":") ? "ip6" : "ip") saddr \($0)" }
+        let accepted = Self.sources(nodes) + trusted.map { "\($0.contains(":") ? "ip6" : "ip") saddr \($0)" }
         return ["iif lo accept"] + forRevoked + accepted.map { "\($0) accept" }
             + refuse("", new: ours.subtracting(open), all: listening.shards.subtracting(open))
     }
@@ -70,15 +69,14 @@ struct FirewallRules: Hashable, Sendable {
     private static func sources(_ addresses: [NumericAddress]) -> [String] {
         ["ip", "ip6"].compactMap { family in
             let texts = addresses.map(\.text).filter { $0.contains(":") == (family == "ip6") }
-            return texts.isEmpty
-                ? nil : "\(family) saddr { \(texts.uniqued.joined(separator: ", ")) }"
+            return texts.isEmpty ? nil : "\(family) saddr { \(texts.uniqued.joined(separator: ", ")) }"
         }
     }
 }
 
 extension FirewallRules {
-    /// Takes the addresses and ports from the agreed state. `members` counts only before the first roster,
-    /// because it may have nodes that are not committed.
+    /// Takes the addresses and ports from the agreed state. `members` counts only before the first roster, because it
+    /// may have nodes that are not committed.
     mutating func follow(_ state: ReplicatedState, members: [ConfiguredNode], on local: NodeID) {
         let credentials = state.roster.credentials
         // An invited address belongs to nobody before a node has joined from it.
@@ -92,22 +90,18 @@ extension FirewallRules {
         for instance in state.instances {
             let group = instance.assignment
             guard let rank = group.rank(of: local),
-                let profile = (state.deployment(ofRevision: instance.revision) ?? state.deployment)?
-                    .profile
+                let profile = (state.deployment(ofRevision: instance.revision) ?? state.deployment)?.profile
             else { continue }
             // A router can be added without a restart of the engines. Then the newest profile decides.
             let stays = state.plan?.groups.contains { $0.launchHash == group.launchHash } == true
-            let routers = (stays ? state.deployment?.profile ?? profile : profile).groups(
-                of: .router)
-            let isService =
-                group.role == .router || group.role == .mixed && rank == .master && routers == 0
+            let routers = (stays ? state.deployment?.profile ?? profile : profile).groups(of: .router)
+            let isService = group.role == .router || group.role == .mixed && rank == .master && routers == 0
             guard instance.isRunning else {
                 if isService { ending.append(group.http.port) }
                 continue
             }
             if isService { serving.append(group.http.port) }
-            let map = PortMap(
-                profile: profile, group: group, rank: rank, generation: instance.generation)
+            let map = PortMap(profile: profile, group: group, rank: rank, generation: instance.generation)
             claimed += (map.claims + map.searched).map(\.ports)
             claimed += map.mustBeFree.map { Int($0.port)...Int($0.port) }
         }
@@ -125,8 +119,7 @@ extension PortSet {
     fileprivate init(numbers: [ClosedRange<Int>]) {
         self.init(
             numbers.compactMap {
-                PortRange(
-                    first: UInt16(clamping: $0.lowerBound), last: UInt16(clamping: $0.upperBound))
+                PortRange(first: UInt16(clamping: $0.lowerBound), last: UInt16(clamping: $0.upperBound))
             })
     }
 }

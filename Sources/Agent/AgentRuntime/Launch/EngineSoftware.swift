@@ -55,8 +55,7 @@ final class EngineSoftware {
     }
 
     /// Sources the scripts if they have changed.
-    func sourceScripts(of spec: LaunchSpec, _ engine: EngineKind, completion: @escaping () -> Void)
-    {
+    func sourceScripts(of spec: LaunchSpec, _ engine: EngineKind, completion: @escaping () -> Void) {
         guard sourcesOnHost(spec, engine) else {
             if spec.role.isEngine { notes.set(.environment, []) }
             return completion()
@@ -113,10 +112,7 @@ final class EngineSoftware {
     }
 
     /// Finds the versions of SGLang and MemFabric for an engine, or the installed router for a router.
-    func find(
-        for spec: LaunchSpec, _ engine: EngineKind,
-        completion: @escaping (InstalledSoftware) -> Void
-    ) {
+    func find(for spec: LaunchSpec, _ engine: EngineKind, completion: @escaping (InstalledSoftware) -> Void) {
         guard engine.isSGLang else { return completion(InstalledSoftware()) }
         let (environment, source) = beginning(of: spec, engine)
         let finder = SGLangFinder(
@@ -127,8 +123,7 @@ final class EngineSoftware {
             let python = spec.argv.first ?? "python3"
             finder.find(python: python, source: source, within: Self.searchLimit) {
                 var software = InstalledSoftware(sglang: Self.fact($0.map(\.sglang), from: python))
-                if case .success(let found) = $0,
-                    spec.environment.contains(where: { $0.name == "ASCEND_MF_STORE_URL" })
+                if case .success(let found) = $0, spec.environment.contains(where: { $0.name == "ASCEND_MF_STORE_URL" })
                 {
                     let missing = Gap(.notInstalled, SGLangFinder.memfabric, "")
                     software.memfabric = found.memfabric.map { .known($0) } ?? .unknown(missing)
@@ -140,9 +135,7 @@ final class EngineSoftware {
             let routers =
                 [(own.isModule ? own.name : spec.argv[0], own.isModule)]
                 + others.map { ($0.name, $0.isModule) }
-            finder.findRouter(
-                among: routers, python: python, source: source, within: Self.searchLimit
-            ) {
+            finder.findRouter(among: routers, python: python, source: source, within: Self.searchLimit) {
                 let router: Fact<[String]> = Self.fact($0, from: python).flatMap { name in
                     guard let name else { return .unknown(Gap(.notInstalled, own.name, "")) }
                     return .known(name.contains("/") ? [name] : [python, "-m", name])
@@ -163,8 +156,8 @@ final class EngineSoftware {
         [engine, spec.argv.first, spec.source, spec.removed, spec.environment.searchPaths]
     }
 
-    /// Adds the flags of the parser if the version does not tell them. A search that fails on a busy node does not
-    /// show that the software has changed, so the earlier versions then count.
+    /// Adds the flags of the parser if the version does not tell them. A search that fails on a busy node does not show
+    /// that the software has changed, so the earlier versions then count.
     private func complete(
         _ found: InstalledSoftware, for spec: LaunchSpec, _ engine: EngineKind,
         completion: @escaping (InstalledSoftware) -> Void
@@ -181,9 +174,7 @@ final class EngineSoftware {
         guard software.needsParser else { return end() }
         parsers.get(key + [software.sglang?.value]) { done in
             let (finder, source) = launchFinder(spec, engine)
-            finder.findFlags(
-                python: spec.argv.first ?? "python3", source: source, within: Self.importLimit
-            ) { flags in
+            finder.findFlags(python: spec.argv.first ?? "python3", source: source, within: Self.importLimit) { flags in
                 done(flags.map { $0.sorted { $0.key < $1.key }.map(Argument.init) })
             }
         } completion: { [self] flags, _ in
@@ -196,9 +187,7 @@ final class EngineSoftware {
         }
     }
 
-    private static func fact<Value>(
-        _ answer: Result<Value, PlainError>, from python: String
-    ) -> Fact<Value> {
+    private static func fact<Value>(_ answer: Result<Value, PlainError>, from python: String) -> Fact<Value> {
         switch answer {
         case .success(let value): .known(value)
         case .failure(let failure): .unknown(Gap(.refused, python, "\(failure)"))
@@ -216,18 +205,13 @@ final class EngineSoftware {
     }
 
     /// Tries the command of an engine in the environment of its launch.
-    func preflight(
-        _ spec: LaunchSpec, _ engine: EngineKind,
-        completion: @escaping (Fact<[SoftwareFault]>) -> Void
-    ) {
+    func preflight(_ spec: LaunchSpec, _ engine: EngineKind, completion: @escaping (Fact<[SoftwareFault]>) -> Void) {
         let (finder, source) = launchFinder(spec, engine)
-        finder.preflight(
-            spec.words.open, source: source, within: Self.importLimit, completion: completion)
+        finder.preflight(spec.words.open, source: source, within: Self.importLimit, completion: completion)
     }
 
     /// Runs Python with all variables of a launch, after the scripts that are returned with it.
-    private func launchFinder(_ spec: LaunchSpec, _ engine: EngineKind) -> (SGLangFinder, [String])
-    {
+    private func launchFinder(_ spec: LaunchSpec, _ engine: EngineKind) -> (SGLangFinder, [String]) {
         var (environment, source) = beginning(of: spec, engine)
         // The other variables may be secret, so they do not stand in the command line.
         let searchPaths = spec.environment.searchPaths
@@ -237,8 +221,7 @@ final class EngineSoftware {
         var container = engine.image.map { Container($0, root: root) }
         container?.options += others.map { "--env=\($0.name)" }
         container?.shareExisting(spec.argv.dropFirst())
-        let finder = SGLangFinder(
-            loop, environment: environment, unset: unset, searchPaths: searchPaths, in: container)
+        let finder = SGLangFinder(loop, environment: environment, unset: unset, searchPaths: searchPaths, in: container)
         return (finder, source)
     }
 }

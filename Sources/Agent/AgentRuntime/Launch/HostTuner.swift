@@ -18,13 +18,9 @@ final class HostTuner {
     private let notes: AgentNotes
     private let plan: () -> HostPlan
 
-    init(
-        _ loop: Loop, _ configuration: AgentConfiguration, notes: AgentNotes,
-        plan: @escaping () -> HostPlan
-    ) {
+    init(_ loop: Loop, _ configuration: AgentConfiguration, notes: AgentNotes, plan: @escaping () -> HostPlan) {
         mode = configuration.hostTuning
-        tuning = Host.HostTuning(
-            root: configuration.root, stateDirectory: configuration.stateDirectory)
+        tuning = Host.HostTuning(root: configuration.root, stateDirectory: configuration.stateDirectory)
         queue = FileQueue(loop)
         self.notes = notes
         self.plan = plan

@@ -39,15 +39,9 @@ final class LaunchPreparer {
     }
 
     /// `completion` is called once, after this call has returned, unless the preparation is cancelled.
-    func prepare(
-        _ shard: ShardID, _ request: LaunchRequest,
-        completion: @escaping (PreparationResult) -> Void
-    ) {
+    func prepare(_ shard: ShardID, _ request: LaunchRequest, completion: @escaping (PreparationResult) -> Void) {
         active.insert(shard)
-        run(
-            [sourceScripts, tuneHost, readKey, checkPorts, closePorts, findSoftware], shard,
-            request, completion
-        )
+        run([sourceScripts, tuneHost, readKey, checkPorts, closePorts, findSoftware], shard, request, completion)
     }
 
     /// The running step ends by itself, and no other step begins.
@@ -86,9 +80,7 @@ final class LaunchPreparer {
     // MARK: - The steps
 
     /// The scripts are sourced before the launch and not during it, so that a launched shard can be stopped at once.
-    private func sourceScripts(
-        _ request: LaunchRequest, end: @escaping (PreparationResult?) -> Void
-    ) {
+    private func sourceScripts(_ request: LaunchRequest, end: @escaping (PreparationResult?) -> Void) {
         software.sourceScripts(of: request.spec, request.engine) { end(nil) }
     }
 
@@ -122,8 +114,7 @@ final class LaunchPreparer {
         firewall.prepareLaunch { end(nil) }
     }
 
-    private func findSoftware(_ request: LaunchRequest, end: @escaping (PreparationResult?) -> Void)
-    {
+    private func findSoftware(_ request: LaunchRequest, end: @escaping (PreparationResult?) -> Void) {
         software.find(for: request.spec, request.engine) { [software] in
             var found = $0
             found.breaksWithMetrics = software.breaksWithMetrics(request.spec, request.engine)

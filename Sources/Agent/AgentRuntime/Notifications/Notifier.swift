@@ -34,9 +34,7 @@ final class Notifier {
         }
     }
 
-    init(_ driver: NodeDriver, _ configuration: AgentConfiguration, notes: AgentNotes)
-        throws(UVError)
-    {
+    init(_ driver: NodeDriver, _ configuration: AgentConfiguration, notes: AgentNotes) throws(UVError) {
         self.driver = driver
         self.notes = notes
         http = try HTTPClient(driver.loop)
@@ -87,8 +85,7 @@ final class Notifier {
     private func postLeaderless() {
         let status = driver.machine.status(at: driver.loop.now, wall: driver.loop.wallTime)
         let first = status.members.first { $0.state == .alive }
-        guard first?.node == status.node, !driver.machine.isOutside, let why = status.quorum.why
-        else { return }
+        guard first?.node == status.node, !driver.machine.isOutside, let why = status.quorum.why else { return }
         post(
             Notice(
                 kind: Notice.leaderless, time: driver.loop.wallTime,
@@ -113,13 +110,10 @@ final class Notifier {
             })
     }
 
-    private func send(
-        _ events: [Notice], to index: Int, completion: @escaping (DeliveryFailure?) -> Void
-    ) {
+    private func send(_ events: [Notice], to index: Int, completion: @escaping (DeliveryFailure?) -> Void) {
         let webhook = receivers[index].webhook
         let message = WebhookMessage(
-            cluster: driver.machine.configuration.cluster,
-            sender: driver.machine.configuration.local, events: events)
+            cluster: driver.machine.configuration.cluster, sender: driver.machine.configuration.local, events: events)
         http.send(webhook.request(message, at: driver.loop.wallTime)) { [weak self] result in
             guard let self else { return }
             completion(webhook.failure(in: result))

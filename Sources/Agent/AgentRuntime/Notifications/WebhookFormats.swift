@@ -14,8 +14,7 @@ struct WebhookMessage: Encodable {
     var text: String {
         let lines = events.map { event in
             let group = event.group.map { " \($0)" } ?? ""
-            return
-                "\n\(event.time) \(event.kind)\(group): \(event.text.printable.shortened(to: 450))"
+            return "\n\(event.time) \(event.kind)\(group): \(event.text.printable.shortened(to: 450))"
         }
         return "glm-agent: cluster \(cluster)" + lines.joined()
     }

@@ -136,7 +136,8 @@ function problemList({ problems }) {
       element("h3", {}, badge(problem.severity, problem.title)), problem.sentences.map(sentence)));
   const more = cards.splice(PROBLEMS_SHOWN);
   return cards.length > 0 && section("problems", "Problems", "", element("div.cards", {}, cards),
-    more.length > 0 && element("details", {}, element("summary", {}, `${more.length} more`), element("div.cards", {}, more)));
+    more.length > 0 &&
+      element("details", {}, element("summary", {}, `${more.length} more`), element("div.cards", {}, more)));
 }
 
 /** The errors among the notes are in the list of problems. */
@@ -192,7 +193,8 @@ function trafficPanel({ status: { traffic }, history }) {
       figure("Time per token", "time_per_token_seconds", duration)),
     element("div.card", {},
       links.length > 0 && element("ol.chain", { "aria-label": "Where requests are" }, links),
-      sentence(traffic.bottleneck.sentence + (advice?.command ? ` ${advice.sentence} Run \`${advice.command}\`.` : ""))));
+      sentence(traffic.bottleneck.sentence +
+        (advice?.command ? ` ${advice.sentence} Run \`${advice.command}\`.` : ""))));
 }
 
 // Groups and nodes
@@ -217,14 +219,16 @@ function logLink(shard) {
 
 function nodeTile({ status, problems }, member, group, rank) {
   const own = problems.filter((problem) => problem.nodes.includes(member.node));
-  const progress = rank?.progress && list(rank.progress.phase, rank.progress.fraction && percent(rank.progress.fraction));
+  const progress = rank?.progress &&
+    list(rank.progress.phase, rank.progress.fraction && percent(rank.progress.fraction));
   const reported = member.inventory?.dies;
   // `cordon` already shows the order of an operator.
   const taints = member.taints.filter((taint) => taint.cause !== "order");
   const unusual = list(
     member.state !== "alive" && `agent ${member.state}`, member.cordon, taints.length > 0 && "avoided",
     reported != null && reported !== DIES_PER_NODE && `${reported} dies`);
-  const state = list(rank && `rank ${rank.rank}`, progress || rank?.state, member.is_spare && "spare", unusual) || "no rank";
+  const state = list(rank && `rank ${rank.rank}`, progress || rank?.state, member.is_spare && "spare", unusual) ||
+    "no rank";
   const isUsual = !unusual && (!rank || rank.state === "ready");
   // Several groups may share a node.
   return element(`details.node.${own[0]?.severity ?? ""}`, { id: `node-${member.node}-${group?.name ?? "free"}` },
@@ -237,7 +241,8 @@ function nodeTile({ status, problems }, member, group, rank) {
     own.map((problem) => sentence(problem.sentences[0])),
     remark(rank?.why),
     taints.map((taint) => remark(
-      `avoided until ${taint.until ? clock(taint.until) : "it is back and stays"}: ${taint.why}; to end that: glm-agent uncordon ${member.node}`)),
+      `avoided until ${taint.until ? clock(taint.until) : "it is back and stays"}: ${taint.why}; ` +
+      `to end that: glm-agent uncordon ${member.node}`)),
     remark(list(member.address, member.role)),
     remark(`${member.state} since ${clock(member.since)}`),
     remark(rank?.pid && `process ${rank.pid}`),
@@ -265,7 +270,8 @@ function groupCard(data, group) {
   const body = hues
     ? element("div.nodes", {}, group.ranks.filter(member).map((rank) => nodeTile(data, member(rank), group, rank)))
     : element("div.heading", {},
-      element("b", {}, group.node ?? group.ranks?.[0]?.node ?? "no node"), element("p", {}, group.url ?? ""), logLink(group.name));
+      element("b", {}, group.node ?? group.ranks?.[0]?.node ?? "no node"), element("p", {}, group.url ?? ""),
+      logLink(group.name));
   return element(`article.card.group.${hues?.[index % hues.length] ?? "service"}`, { id: `group-${group.name}` },
     element("div.heading", {},
       element("h3", {}, group.name), badge(tone, isStale ? `was ${group.state}` : group.state)),
@@ -282,7 +288,8 @@ function groupCard(data, group) {
 function groupList(data) {
   const { routers, groups, members } = data.status;
   const cards = [...routers, ...groups].map((group) => groupCard(data, group));
-  const placed = new Set(groups.filter((group) => HUES[group.role]).flatMap((group) => group.ranks.map((rank) => rank.node)));
+  const placed =
+    new Set(groups.filter((group) => HUES[group.role]).flatMap((group) => group.ranks.map((rank) => rank.node)));
   const free = members.filter((member) => !placed.has(member.node));
   const usable = free.filter((member) => member.state === "alive" && !member.cordon);
   return section("groups", "Groups and nodes", "dies: ■ in use, □ free, ✕ named in a problem",
@@ -299,7 +306,8 @@ function eventList({ events }) {
   const rows = events.map((event) =>
     element("li", { id: `event-${event.sequence}` },
       element("time.remark", { datetime: event.time, title: event.time }, clock(event.time)),
-      element("b", {}, BAD_EVENTS.includes(event.kind) || event.log_tail?.length ? badge("warning", event.kind) : event.kind),
+      element("b", {},
+        BAD_EVENTS.includes(event.kind) || event.log_tail?.length ? badge("warning", event.kind) : event.kind),
       element("span", {}, event.group ?? event.node), sentence(event.text + askedBy(event))));
   return rows.length > 0 && section("events", "Last events", "", element("ol.card", {}, rows.reverse()));
 }
@@ -330,7 +338,8 @@ function render() {
   patch(document.getElementById("outdated"), [warning && badge("warning", warning)]);
   if (!latest) return;
   document.title = list(headline(latest, warning)[1], latest.status.cluster, "glm-agent");
-  const parts = [servicePanel, problemList, trafficPanel, groupList, noteList, eventList].map((part) => part({ ...latest, isOld: warning }));
+  const parts = [servicePanel, problemList, trafficPanel, groupList, noteList, eventList]
+    .map((part) => part({ ...latest, isOld: warning }));
   patch(document.getElementById("cluster"), [head(latest, warning), ...parts]);
 }
 

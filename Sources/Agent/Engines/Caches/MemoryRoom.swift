@@ -1,5 +1,5 @@
-// How much page cache a process can keep. The kernel charges the page cache to the cgroup of the reader, so the limit of
-// a systemd unit or of a container counts too.
+// How much page cache a process can keep. The kernel charges the page cache to the cgroup of the reader, so the limit
+// of a systemd unit or of a container counts too.
 
 /// Nine tenths of the memory that is free or holds only cached files, in bytes. Nil if /proc/meminfo does not tell it.
 /// `read` returns the text of a file.
@@ -44,8 +44,7 @@ private struct CgroupVersion {
 private func cgroups(in text: String) -> [(String, CgroupVersion)] {
     text.split(separator: "\n").flatMap { line -> [(String, CgroupVersion)] in
         let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
-        guard fields.count == 3,
-            fields[1].isEmpty || fields[1].split(separator: ",").contains("memory")
+        guard fields.count == 3, fields[1].isEmpty || fields[1].split(separator: ",").contains("memory")
         else { return [] }
         let version = fields[1].isEmpty ? CgroupVersion.second : .first
         let parts = fields[2].split(separator: "/")

@@ -45,8 +45,7 @@ public struct WarmingPass {
 
     func warm(roomBytes: Int, report: (CachedWeights) -> Void) throws(UVError) {
         var state = CachedWeights(
-            totalBytes: files.map(\.bytes).reduce(0, +), cachedBytes: try measure(),
-            roomBytes: roomBytes)
+            totalBytes: files.map(\.bytes).reduce(0, +), cachedBytes: try measure(), roomBytes: roomBytes)
         report(state)
         guard state.fits, state.cachedBytes != state.totalBytes else { return }
         var buffer = [UInt8](repeating: 0, count: 1 << 20)
@@ -78,9 +77,7 @@ public struct WarmingPass {
         return sum
     }
 
-    private func forEachPiece(
-        _ body: (OpenFile, Range<Int>) throws(UVError) -> Void
-    ) throws(UVError) {
+    private func forEachPiece(_ body: (OpenFile, Range<Int>) throws(UVError) -> Void) throws(UVError) {
         for (path, bytes) in files {
             let file = try OpenFile(path, .read)
             for start in stride(from: 0, to: bytes, by: Self.pieceBytes) {
@@ -90,14 +87,12 @@ public struct WarmingPass {
     }
 
     /// Nil if the kernel hides it. It then calls every page cached, even one that the file does not have.
-    private static func cachedBytes(of file: OpenFile, in piece: Range<Int>) throws(UVError) -> Int?
-    {
+    private static func cachedBytes(of file: OpenFile, in piece: Range<Int>) throws(UVError) -> Int? {
         guard try cachedPages(of: file, in: (1 << 42)..<(1 << 42) + 1) == 0 else { return nil }
         return min(piece.count, try cachedPages(of: file, in: piece) * pageBytes)
     }
 
-    private static func cachedPages(of file: OpenFile, in piece: Range<Int>) throws(UVError) -> Int
-    {
+    private static func cachedPages(of file: OpenFile, in piece: Range<Int>) throws(UVError) -> Int {
         try systemCall("look for the cached pages of", file.path) {
             csystem_cached_pages(file.descriptor, piece.lowerBound, piece.count)
         }

@@ -8,8 +8,7 @@ struct MACAddress: Hashable, CustomStringConvertible {
     let value: UInt64
 
     var description: String {
-        bigEndianBytes(value, count: 6).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }
-            .joined(separator: ":")
+        bigEndianBytes(value, count: 6).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined(separator: ":")
     }
 }
 

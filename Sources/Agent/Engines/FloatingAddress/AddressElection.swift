@@ -57,8 +57,8 @@ struct AddressElection {
     private static let questionsWithRival = 12
     /// How long a claim or a question counts as a sign of life.
     static let memory = Duration.milliseconds(1200)
-    /// How long a holder without workers keeps the address from a ready standby. Routers get their workers at
-    /// slightly different times. Requests wait in a router for about this long.
+    /// How long a holder without workers keeps the address from a ready standby. Routers get their workers at slightly
+    /// different times. Requests wait in a router for about this long.
     private static let yieldDelay = Duration.seconds(6)
 
     private(set) var state: AddressState
@@ -84,8 +84,7 @@ struct AddressElection {
         if state == .held { return hasExpired || mustYield(at: now) ? resign(at: now) : hold() }
         let defers = rival(at: now).map { $0 > own } ?? false
         if unanswered >= Self.questions { state = .vacant }
-        if own.fitness >= .alive, unanswered >= (defers ? Self.questionsWithRival : Self.questions)
-        {
+        if own.fitness >= .alive, unanswered >= (defers ? Self.questionsWithRival : Self.questions) {
             return hold()
         }
         unanswered += 1

@@ -1,6 +1,6 @@
 // Keeps the floating address in the shim of a router. It probes the router, and carries out what `AddressElection`
-// decides. After an error it gives up the address, reports the error and starts again. If the router's successor runs on
-// the same node, its shim waits, and takes over the address when this router is stopped.
+// decides. After an error it gives up the address, reports the error and starts again. If the router's successor runs
+// on the same node, its shim waits, and takes over the address when this router is stopped.
 
 import Base
 import EventLoop
@@ -49,8 +49,7 @@ final class AddressKeeper {
     private var stopRouter: ((Stop) -> Void)?
 
     init(
-        _ loop: Loop, _ endpoint: Endpoint, routerPort: UInt16,
-        onChange: @escaping (AddressState) -> Void
+        _ loop: Loop, _ endpoint: Endpoint, routerPort: UInt16, onChange: @escaping (AddressState) -> Void
     ) throws(UVError) {
         (self.loop, self.endpoint, port, self.onChange) = (loop, endpoint, routerPort, onChange)
         probe = EngineProbe(try HTTPClient(loop), timeLimit: Self.probeLimit)
@@ -71,8 +70,8 @@ final class AddressKeeper {
         if state.isHeld { state = .standby }
     }
 
-    /// The router must stop, and will then refuse connections. Calls `stopRouter` when they go to another router, or when
-    /// it is known that there is none. In that case the address stays, so that the open requests can finish.
+    /// The router must stop, and will then refuse connections. Calls `stopRouter` when they go to another router, or
+    /// when it is known that there is none. In that case the address stays, so that the open requests can finish.
     func leave(then stopRouter: @escaping (Stop) -> Void) {
         (self.stopRouter, probeTimer) = (stopRouter, nil)
         leaveTimer = loop.every(Self.pollInterval) { [weak self, since = loop.now] in

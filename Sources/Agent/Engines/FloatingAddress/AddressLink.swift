@@ -48,8 +48,7 @@ struct AddressPlace {
             if socket.pointee.sa_family == AF_PACKET {
                 // This is a sockaddr_ll. It has the index at 4, the size of the address at 11, and the address at 12.
                 let bytes = UnsafeRawBufferPointer(start: socket, count: 18)
-                guard bytes[11] == 6, Int(entry.ifa_flags) & Int(IFF_NOARP | IFF_LOOPBACK) == 0
-                else { continue }
+                guard bytes[11] == 6, Int(entry.ifa_flags) & Int(IFF_NOARP | IFF_LOOPBACK) == 0 else { continue }
                 let mac = MACAddress(value: bigEndianNumber(bytes[12...]))
                 let index = bytes.loadUnaligned(fromByteOffset: 4, as: Int32.self)
                 links[name] = AddressInterface(name: name, index: index, mac: mac)
@@ -57,8 +56,7 @@ struct AddressPlace {
             } else if socket.pointee.sa_family == AF_INET, let netmask = entry.ifa_netmask {
                 let (own, mask) = (Self.number(socket), Self.number(netmask))
                 if own == address { isLocal = true }
-                guard own != address, own & mask == address & mask, mask > longestMask,
-                    let link = links[name]
+                guard own != address, own & mask == address & mask, mask > longestMask, let link = links[name]
                 else { continue }
                 (interface, longestMask) = (link, mask)
                 hasCarrier = Int(entry.ifa_flags) & Int(IFF_RUNNING) != 0
@@ -79,8 +77,7 @@ final class AddressLink {
     private var watcher: PollWatcher?
 
     init(
-        _ loop: Loop, address: UInt32, on interface: AddressInterface,
-        onMessage: @escaping (AddressMessage) -> Void
+        _ loop: Loop, address: UInt32, on interface: AddressInterface, onMessage: @escaping (AddressMessage) -> Void
     ) throws(UVError) {
         let opened = csystem_arp_open(address)
         guard opened >= 0 else {
@@ -109,12 +106,10 @@ final class AddressLink {
     /// Gives the interface the address for that time. Zero removes it.
     func lease(for lifetime: Duration) throws(UVError) {
         let seconds = UInt32(lifetime.components.seconds)
-        guard csystem_lease_address(interface.index, address, seconds) != 0,
-            seconds > 0 || errno != EADDRNOTAVAIL
+        guard csystem_lease_address(interface.index, address, seconds) != 0, seconds > 0 || errno != EADDRNOTAVAIL
         else { return }
         throw UVError(
-            errno: errno, operation: "change the addresses of",
-            subject: "\(interface.name), which needs CAP_NET_ADMIN")
+            errno: errno, operation: "change the addresses of", subject: "\(interface.name), which needs CAP_NET_ADMIN")
     }
 
     private func receive() -> AddressMessage? {

@@ -9,9 +9,7 @@ extension AddressSurvey {
     private static let interval = Duration.milliseconds(200)
 
     /// Asks for an IPv4 address on the interface whose network contains it.
-    public static func take(
-        of host: String, _ loop: Loop, completion: @escaping (AddressSurvey) -> Void
-    ) {
+    public static func take(of host: String, _ loop: Loop, completion: @escaping (AddressSurvey) -> Void) {
         var survey = AddressSurvey(address: host)
         var timer: LoopTimer?
         func finish(_ error: UVError?) {

@@ -19,8 +19,8 @@ struct PortRedirect {
     /// Tries a redirect without a change.
     func check() throws(UVError) { try send(rules(to: endpoint.port), commits: false) }
 
-    /// New connections go to this port from now on. Nil ends the translation, also for the open connections. So a successor
-    /// names its port even if that is the port of the address.
+    /// New connections go to this port from now on. Nil ends the translation, also for the open connections. So a
+    /// successor names its port even if that is the port of the address.
     func point(to port: UInt16?) throws(UVError) {
         try send(message(.deleteRules, table) + (port.map(rules) ?? []))
     }
@@ -41,16 +41,15 @@ struct PortRedirect {
         }
     }
 
-    /// `ip daddr ADDRESS tcp dport PORT tcp flags syn / syn,ack redirect to :port`. Without the flags, the rule would also
-    /// take a connection that began before the kernel tracked connections.
+    /// `ip daddr ADDRESS tcp dport PORT tcp flags syn / syn,ack redirect to :port`. Without the flags, the rule would
+    /// also take a connection that began before the kernel tracked connections.
     private func expressions(to port: UInt16) -> [Bytes] {
         func expression(_ name: String, _ fields: Bytes...) -> Bytes {
             nested(1, [text(1, name), nested(2, fields)])
         }
         func data(_ type: UInt16, _ value: Bytes) -> Bytes { nested(type, [attribute(1, value)]) }
         func load(_ header: Int32, _ offset: Int32, _ size: Int32) -> Bytes {
-            expression(
-                "payload", number(1, 1), number(2, header), number(3, offset), number(4, size))
+            expression("payload", number(1, 1), number(2, header), number(3, offset), number(4, size))
         }
         func equals(_ value: Bytes) -> Bytes {
             expression("cmp", number(1, 1), number(2, 0), data(3, value))
@@ -61,8 +60,7 @@ struct PortRedirect {
             load(ip, 9, 1), equals([6]),
             load(tcp, 2, 2), equals(bytes(endpoint.port.bigEndian)),
             load(tcp, 13, 1),
-            expression(
-                "bitwise", number(1, 1), number(2, 1), number(3, 1), data(4, [0x12]), data(5, [0])),
+            expression("bitwise", number(1, 1), number(2, 1), number(3, 1), data(4, [0x12]), data(5, [0])),
             equals([0x02]),
             expression("immediate", number(1, 1), data(2, bytes(port.bigEndian))),
             expression("redir", number(1, 1)),
@@ -71,7 +69,8 @@ struct PortRedirect {
 
     // MARK: - Netlink
 
-    /// One transaction, which first makes the table. The kernel has handled it when `send` returns, and answers only errors.
+    /// One transaction, which first makes the table. The kernel has handled it when `send` returns, and answers only
+    /// errors.
     private func send(_ messages: Bytes, commits: Bool = true) throws(UVError) {
         let (operation, subject) = ("use nftables for", endpoint.description)
         let (netfilter, nftables): (Int32, Bytes) = (12, [0, 0, 0, 10])
@@ -93,8 +92,7 @@ struct PortRedirect {
     }
 
     private func frame(_ type: UInt16, _ body: Bytes, flags: UInt16 = 0) -> Bytes {
-        [bytes(UInt32(16 + body.count)), bytes(type), bytes(flags | 1), bytes(UInt64(0)), body]
-            .flatMap { $0 }
+        [bytes(UInt32(16 + body.count)), bytes(type), bytes(flags | 1), bytes(UInt64(0)), body].flatMap { $0 }
     }
 
     private func attribute(_ type: UInt16, _ value: Bytes) -> Bytes {

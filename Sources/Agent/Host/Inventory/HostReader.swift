@@ -16,8 +16,7 @@ struct HostReader: Sendable {
     func read() -> NodeInventory {
         var found = NodeInventory()
         read(into: &found.kernel)
-        found.deviceFiles = (files.names("/dev").value ?? []).compactMap(DieID.init(deviceName:))
-            .sorted()
+        found.deviceFiles = (files.names("/dev").value ?? []).compactMap(DieID.init(deviceName:)).sorted()
         // The periodic check of the dies needs no other facts from files.
         guard request.scope != .dies else { return found }
         let scan = ProcessScan(files)
@@ -26,8 +25,7 @@ struct HostReader: Sendable {
         found.pciFunctions = pciFunctions()
         found.roceAddresses = roceAddresses()
         found.interfaces = interfaces()
-        found.ownAddressesInHosts = HostFiles.addresses(
-            of: found.hostName, hosts: files.text("/etc/hosts").value ?? "")
+        found.ownAddressesInHosts = HostFiles.addresses(of: found.hostName, hosts: files.text("/etc/hosts").value ?? "")
         found.memoryBytes = files.text("/proc/meminfo").value.flatMap(HostFiles.memoryBytes)
         found.sharedMemoryBytes = sharedMemoryBytes()
         found.openFiles = limit("Max open files")
@@ -118,17 +116,13 @@ struct HostReader: Sendable {
         kernel.parameters = KernelParameter.watched.map {
             KernelParameter(name: $0, value: parameter($0))
         }
-        kernel.reservedPorts = files.read(
-            "/proc/sys/net/ipv4/ip_local_reserved_ports", PortRange.list)
+        kernel.reservedPorts = files.read("/proc/sys/net/ipv4/ip_local_reserved_ports", PortRange.list)
         kernel.ephemeralPorts = files.read("/proc/sys/net/ipv4/ip_local_port_range", PortRange.pair)
         kernel.governors = files.governorFiles.flatMap { paths in
             let found = Set(paths.compactMap { files.word($0).value }).sorted()
-            return found.isEmpty
-                ? .unknown(Gap(.notInstalled, "CPU governor", "no CPU here has one"))
-                : .known(found)
+            return found.isEmpty ? .unknown(Gap(.notInstalled, "CPU governor", "no CPU here has one")) : .known(found)
         }
-        kernel.transparentHugePages = files.read(
-            "/sys/kernel/mm/transparent_hugepage/enabled", HostFiles.chosen)
+        kernel.transparentHugePages = files.read("/sys/kernel/mm/transparent_hugepage/enabled", HostFiles.chosen)
         kernel.virtualization = HostFiles.hypervisor { files.word($0).value }
     }
 

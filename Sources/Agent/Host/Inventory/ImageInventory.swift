@@ -43,8 +43,7 @@ extension InventoryCollector {
 
     /// The half that runs on the host.
     func examine(
-        _ image: ContainerImage, _ request: InventoryRequest,
-        completion: @escaping (Fact<ImageInventory>) -> Void
+        _ image: ContainerImage, _ request: InventoryRequest, completion: @escaping (Fact<ImageInventory>) -> Void
     ) {
         var container = Container(image, root: runner.root)
         container.shareExisting([request.weights ?? ""])
@@ -77,9 +76,7 @@ extension InventoryCollector {
     }
 
     /// Runs a command whose first line is a JSON document.
-    private func ask<Value: Decodable>(
-        _ command: [String], completion: @escaping (Fact<Value>) -> Void
-    ) {
+    private func ask<Value: Decodable>(_ command: [String], completion: @escaping (Fact<Value>) -> Void) {
         let subject = "the container"
         runner.run(command[0], Array(command.dropFirst()), as: subject, within: Self.imageLimit) {
             switch $0 {

@@ -27,9 +27,7 @@ final class InventoryCollection {
     private static let fabricTimeout = Duration.seconds(35)
 
     /// Starts all calls. `join` ends with the last answer.
-    init(
-        npu: any ToolQuestions, fabric: any ToolQuestions, _ request: InventoryRequest, _ join: Join
-    ) {
+    init(npu: any ToolQuestions, fabric: any ToolQuestions, _ request: InventoryRequest, _ join: Join) {
         self.npu = npu
         self.fabric = fabric
         self.request = request
@@ -41,8 +39,7 @@ final class InventoryCollection {
     func complete(_ inventory: inout NodeInventory) {
         inventory.toolVersion = table.map(\.version)
         inventory.dies = table.map { _ in dies.sorted { $0.id < $1.id } }
-        inventory.unreadProcesses =
-            (table.value?.unreadRows ?? []).map { Gap("npu-smi info", $0) } + unreadMap
+        inventory.unreadProcesses = (table.value?.unreadRows ?? []).map { Gap("npu-smi info", $0) } + unreadMap
         inventory.cardCount = table.flatMap { _ in cardCount }
     }
 
@@ -86,9 +83,7 @@ final class InventoryCollection {
         guard request.scope == .whole else { return }
         ask(["-t", "ecc"] + chip, maxAge: nil, NPUOutput.ecc) { self.dies[index].ecc = $0 }
         askFabric(index, "-link", HCCNOutput.link, \.link, queueTimeout: Self.adviceTimeout)
-        askFabric(
-            index, "-net_health", HCCNOutput.netHealth, \.netHealth,
-            queueTimeout: Self.adviceTimeout)
+        askFabric(index, "-net_health", HCCNOutput.netHealth, \.netHealth, queueTimeout: Self.adviceTimeout)
     }
 
     /// Runs `npu-smi info`. A question without `maxAge` is optional.

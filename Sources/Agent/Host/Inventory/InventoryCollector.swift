@@ -64,8 +64,7 @@ public final class InventoryCollector {
 
     /// The tools run in `environment` and are found on its `PATH`. `toolLimit` is the timeout of one call of npu-smi.
     public init(
-        _ loop: Loop, root: HostRoot = HostRoot(), environment: [String: String],
-        toolLimit: Duration = .seconds(20)
+        _ loop: Loop, root: HostRoot = HostRoot(), environment: [String: String], toolLimit: Duration = .seconds(20)
     ) {
         runner = CommandRunner(loop, root: root, environment: environment)
         npu = VendorTool(.npuSMI, runner, limit: toolLimit)
@@ -77,14 +76,11 @@ public final class InventoryCollector {
     /// Collects an inventory. This takes some seconds on a node with NPUs. The completion is called after this call has
     /// returned.
     public func collect(
-        _ request: InventoryRequest = InventoryRequest(),
-        completion: @escaping (NodeInventory) -> Void
+        _ request: InventoryRequest = InventoryRequest(), completion: @escaping (NodeInventory) -> Void
     ) {
         let join = Join()
         var found = NodeInventory()
-        var (environment, python, rules) = (
-            found.environment, found.software.python, found.firewall.rules
-        )
+        var (environment, python, rules) = (found.environment, found.software.python, found.firewall.rules)
         let readFiles = { [self] (variables: [String: String]?) in
             let reader = HostReader(
                 files: NodeFiles(root: runner.root), environment: variables ?? runner.environment,
@@ -102,17 +98,14 @@ public final class InventoryCollector {
             // use.
             let next = join.awaiting { [self] (made: Fact<EngineEnvironment>) in
                 environment = made.map(\.snapshot)
-                let variables = request.searchPaths.applied(
-                    to: made.value?.byName ?? runner.environment)
+                let variables = request.searchPaths.applied(to: made.value?.byName ?? runner.environment)
                 askPython(request.python, variables, join.awaiting { python = $0 })
                 readFiles(made.value?.byName)
             }
             engines.make(from: request.sources, completion: next)
         }
         if request.scope == .whole { runner.filterRules(join.awaiting { rules = $0 }) }
-        let tools =
-            request.scope == .image
-            ? nil : InventoryCollection(npu: npu, fabric: fabric, request, join)
+        let tools = request.scope == .image ? nil : InventoryCollection(npu: npu, fabric: fabric, request, join)
         join.then { [self] in
             tools?.complete(&found)
             found.environment = environment
@@ -126,9 +119,7 @@ public final class InventoryCollector {
 
     /// Searches the open files of all processes only if a die seems to be free. The search is slow on a node that
     /// serves, and cannot change the digest there.
-    private func addHolders(
-        to found: NodeInventory, _ completion: @escaping (NodeInventory) -> Void
-    ) {
+    private func addHolders(to found: NodeInventory, _ completion: @escaping (NodeInventory) -> Void) {
         if Set(found.deviceFiles).isSubset(of: found.digest.heldDies) { return completion(found) }
         queue.compute({ [root = runner.root] in ProcessScan(NodeFiles(root: root)).holders }) {
             var found = found
@@ -138,17 +129,14 @@ public final class InventoryCollector {
     }
 
     /// Pings an address on the HCCS fabric from a die. Success proves that the two dies can communicate.
-    public func ping(
-        from die: DieID, to vnicAddress: String, completion: @escaping (Fact<FabricPing>) -> Void
-    ) {
+    public func ping(from die: DieID, to vnicAddress: String, completion: @escaping (Fact<FabricPing>) -> Void) {
         let arguments = ["-i", "\(die)", "-hccs_ping", "-g", "address", vnicAddress]
         fabric.ask(arguments, parse: HCCNOutput.ping, completion: completion)
     }
 
     /// Asks Python for package versions. It runs in the engines' environment, which determines where Python looks.
     private func askPython(
-        _ name: String, _ environment: [String: String]?,
-        _ completion: @escaping (Fact<[PackageVersion]>) -> Void
+        _ name: String, _ environment: [String: String]?, _ completion: @escaping (Fact<[PackageVersion]>) -> Void
     ) {
         guard let python = runner.find(name, in: environment) else {
             return completion(.unknown(Gap(.notInstalled, name, "not on PATH")))

@@ -25,8 +25,7 @@ struct ModelReader {
 
     private mutating func readConfiguration() {
         // Mistral's format and GGUF need no config.json.
-        if names.contains("config.json") || !names.contains("params.json") && named(".gguf").isEmpty
-        {
+        if names.contains("config.json") || !names.contains("params.json") && named(".gguf").isEmpty {
             let configuration = read(.configuration, "config.json", Self.document)
             contents.isQuantized = [configuration, configuration?["text_config"]].contains {
                 ($0?["quantization_config"] ?? $0?["compression_config"]) != nil
@@ -55,8 +54,7 @@ struct ModelReader {
     /// SGLang takes the first format of which there is a file. If the standard index exists, it ignores other files.
     /// It does not read the index of ModelSlim, but needs its files.
     private mutating func readWeights() {
-        let format =
-            [".safetensors", ".bin", ".pt", ".gguf"].first { !named($0).isEmpty } ?? ".safetensors"
+        let format = [".safetensors", ".bin", ".pt", ".gguf"].first { !named($0).isEmpty } ?? ".safetensors"
         let standard = "model.safetensors.index.json"
         let indexes = named("\(format).index.json")
         var files = indexes.contains(standard) ? [] : named(format)
@@ -67,8 +65,7 @@ struct ModelReader {
             contents.defects.append(FileDefect(.weights, "*.safetensors", .missing))
         }
         for name in Set(files).sorted() {
-            let bytes = read(
-                .weights, name, name.hasSuffix(".safetensors") ? Self.tensorBytes : { _ in 0 })
+            let bytes = read(.weights, name, name.hasSuffix(".safetensors") ? Self.tensorBytes : { _ in 0 })
             contents.tensorBytes += bytes ?? 0
         }
     }
@@ -98,24 +95,19 @@ struct ModelReader {
 
     private static func tensorBytes(_ file: OpenFile) throws -> Int {
         let bytes = try file.length()
-        let length = try SafetensorsHeader.length(
-            from: file.read(at: 0, count: 8), fileBytes: bytes)
-        return try SafetensorsHeader(parsing: file.read(at: 8, count: length), fileBytes: bytes)
-            .tensorBytes
+        let length = try SafetensorsHeader.length(from: file.read(at: 0, count: 8), fileBytes: bytes)
+        return try SafetensorsHeader(parsing: file.read(at: 8, count: length), fileBytes: bytes).tensorBytes
     }
 
     private static func indexedFiles(_ file: OpenFile) throws -> [String] {
-        guard let map = try JSONValue(parsing: Files.read(file.path))["weight_map"]?.objectValue,
-            !map.isEmpty
+        guard let map = try JSONValue(parsing: Files.read(file.path))["weight_map"]?.objectValue, !map.isEmpty
         else { throw PlainError("it has no weight_map") }
         return map.compactMap(\.value.stringValue)
     }
 
     /// Python also reads two numbers that JSON lacks, and published models have them.
     private static func document(_ file: OpenFile) throws -> JSONValue {
-        try JSONValue(
-            parsing: Files.text(file.path).replacing("Infinity", with: "0").replacing(
-                "NaN", with: "0"))
+        try JSONValue(parsing: Files.text(file.path).replacing("Infinity", with: "0").replacing("NaN", with: "0"))
     }
 
     /// These documents have tens of megabytes. Their ends show a download that broke off.

@@ -22,9 +22,7 @@ struct NodeFiles: Sendable {
     func word(_ path: String) -> Fact<String> { text(path).map { trimmed($0) } }
 
     /// The parsed content of a file.
-    func read<Value>(
-        _ path: String, _ parse: (String) throws(ParseError) -> Value
-    ) -> Fact<Value> {
+    func read<Value>(_ path: String, _ parse: (String) throws(ParseError) -> Value) -> Fact<Value> {
         text(path).flatMap { text in
             do throws(ParseError) {
                 return .known(try parse(text))

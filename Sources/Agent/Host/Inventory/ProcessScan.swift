@@ -26,9 +26,7 @@ struct ProcessScan: Sendable {
         var firewalls: Set<String> = []
         var hidden = 0
         let entries = files.names("/proc")
-        for processID in ProcessTable.processIDs(
-            among: entries.value ?? [], in: files.root.path("/proc"))
-        {
+        for processID in ProcessTable.processIDs(among: entries.value ?? [], in: files.root.path("/proc")) {
             let name = files.word("/proc/\(processID)/comm").value ?? ""
             if name == "firewalld" { firewalls.insert(name) }
             if Self.askingTools.contains(name) { continue }

@@ -36,8 +36,7 @@ struct SoftwareReader: Sendable {
             places.append(place)
             return installation(home, script: scripts.first { files.root.exists($0) })
         }
-        guard let used = environment["ASCEND_HOME_PATH"].flatMap(realPath),
-            let index = places.firstIndex(of: used)
+        guard let used = environment["ASCEND_HOME_PATH"].flatMap(realPath), let index = places.firstIndex(of: used)
         else { return found }
         return [found[index]] + found[..<index] + found[(index + 1)...]
     }
@@ -71,8 +70,7 @@ struct SoftwareReader: Sendable {
         let path = versionFile(in: home)
         let file = files.text(path).value.map { VersionFile($0) }
         return CANNInstallation(
-            version: version(path), innerVersion: file?["innerversion"], home: home,
-            environmentScript: script)
+            version: version(path), innerVersion: file?["innerversion"], home: home, environmentScript: script)
     }
 
     /// The directory of the driver. The driver's installer records it.

@@ -5,9 +5,7 @@ public import EventLoop
 
 /// The files of a directory in the order of their names, without hidden ones. Links to files are followed, as the
 /// caches of model hubs consist of links.
-public func weightFiles(in directory: String, recursive: Bool = false) throws(UVError)
-    -> [WeightsDigest.File]
-{
+public func weightFiles(in directory: String, recursive: Bool = false) throws(UVError) -> [WeightsDigest.File] {
     var files: [WeightsDigest.File] = []
     for entry in try Files.list(directory) where !entry.name.hasPrefix(".") {
         let path = "\(directory)/\(entry.name)"
@@ -16,8 +14,7 @@ public func weightFiles(in directory: String, recursive: Bool = false) throws(UV
             files.append(.init(name: entry.name, bytes: status.bytes, fingerprint: sample))
         } else if recursive, entry.isDirectory {
             files += try weightFiles(in: path, recursive: true).map {
-                .init(
-                    name: "\(entry.name)/\($0.name)", bytes: $0.bytes, fingerprint: $0.fingerprint)
+                .init(name: "\(entry.name)/\($0.name)", bytes: $0.bytes, fingerprint: $0.fingerprint)
             }
         }
     }

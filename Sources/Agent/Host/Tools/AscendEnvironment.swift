@@ -51,11 +51,9 @@ public final class AscendEnvironment {
     /// Builds the environment, or returns the previous result if no script has changed.
     /// - Parameters:
     ///   - sources: the scripts as paths of the node, in order.
-    ///   - completion: called once, after this call has returned. The gap is `notInstalled` if no script exists,
-    ///     and `notAsked` if `sources` is empty.
-    public func make(
-        from sources: [String], completion: @escaping (Fact<EngineEnvironment>) -> Void
-    ) {
+    ///   - completion: called once, after this call has returned. The gap is `notInstalled` if no script exists, and
+    ///     `notAsked` if `sources` is empty.
+    public func make(from sources: [String], completion: @escaping (Fact<EngineEnvironment>) -> Void) {
         waiting.append((sources, completion))
         if waiting.count == 1 { runner.loop.soon { [weak self] in self?.next() } }
     }
@@ -78,8 +76,7 @@ public final class AscendEnvironment {
         let command = SourcedCommand(["/usr/bin/env", "-0"], source: scripts.map(runner.root.path))
         runner.run(command.executable, command.arguments, within: limit, environment: clean) {
             [weak self] result in
-            let fact = Self.read(
-                result, sources: asked.sources, scripts: scripts, missing: missing, clean: clean)
+            let fact = Self.read(result, sources: asked.sources, scripts: scripts, missing: missing, clean: clean)
             // Failures are not cached, as the next attempt may succeed.
             self?.known = fact.value == nil ? nil : (identity, fact)
             self?.answer(fact)
@@ -130,7 +127,6 @@ public final class AscendEnvironment {
         var status = stat()
         guard stat(runner.root.path(script), &status) == 0 else { return "\(script) is gone" }
         let time = status.st_mtim
-        return "\(script) \(status.st_dev) \(status.st_ino) \(status.st_size) "
-            + "\(time.tv_sec).\(time.tv_nsec)"
+        return "\(script) \(status.st_dev) \(status.st_ino) \(status.st_size) " + "\(time.tv_sec).\(time.tv_nsec)"
     }
 }

@@ -33,20 +33,15 @@ final class CommandRunner {
 
     /// Finds a tool by its absolute path, or on the `PATH` of the environment, or at one of the `places` on the node.
     /// Returns nil if the tool is not installed.
-    func find(
-        _ name: String, orAt places: [String] = [], in environment: [String: String]? = nil
-    ) -> String? {
+    func find(_ name: String, orAt places: [String] = [], in environment: [String: String]? = nil) -> String? {
         let path = (environment ?? self.environment)["PATH"] ?? ""
         return Self.find(name, on: root, path: path, orAt: places)
     }
 
-    static func find(
-        _ name: String, on root: HostRoot, path: String, orAt places: [String]
-    ) -> String? {
+    static func find(_ name: String, on root: HostRoot, path: String, orAt places: [String]) -> String? {
         if name.hasPrefix("/") { return access(name, X_OK) == 0 ? name : nil }
         let directories = path.split(separator: ":")
-        return (directories.map { "\($0)/\(name)" } + places.map { root.path($0) })
-            .first { access($0, X_OK) == 0 }
+        return (directories.map { "\($0)/\(name)" } + places.map { root.path($0) }).first { access($0, X_OK) == 0 }
     }
 
     /// Runs a tool.
@@ -73,8 +68,7 @@ final class CommandRunner {
             descriptors: [.null, .pipeFromChild, .pipeFromChild] + kept.map { .inherit($0) },
             isDetached: true)
         let name = executable.split(separator: "/").last.map(String.init) ?? executable
-        let command = RunningCommand(
-            subject ?? ([name] + arguments).joined(separator: " "), onGone, completion)
+        let command = RunningCommand(subject ?? ([name] + arguments).joined(separator: " "), onGone, completion)
         do throws(UVError) {
             try command.start(loop, specification, within: limit)
             running[ObjectIdentifier(command)] = command
@@ -82,8 +76,7 @@ final class CommandRunner {
                 if let command { self?.running[ObjectIdentifier(command)] = nil }
             }
         } catch {
-            let gap = Gap(
-                error.name == "ENOENT" ? .notInstalled : .refused, command.line, error.message)
+            let gap = Gap(error.name == "ENOENT" ? .notInstalled : .refused, command.line, error.message)
             loop.soon {
                 onGone()
                 completion(.failure(gap))
@@ -105,18 +98,13 @@ private final class RunningCommand {
     private let onGone: () -> Void
     private static let outputLimitBytes = 1 << 20
 
-    init(
-        _ line: String, _ onGone: @escaping () -> Void,
-        _ completion: @escaping (Result<CommandResult, Gap>) -> Void
-    ) {
+    init(_ line: String, _ onGone: @escaping () -> Void, _ completion: @escaping (Result<CommandResult, Gap>) -> Void) {
         self.line = line
         self.onGone = onGone
         self.completion = completion
     }
 
-    func start(
-        _ loop: Loop, _ specification: ChildSpecification, within limit: Duration
-    ) throws(UVError) {
+    func start(_ loop: Loop, _ specification: ChildSpecification, within limit: Duration) throws(UVError) {
         let child = try ChildProcess(loop, specification) { [weak self] exit in
             self?.exit = exit
             self?.onGone()
@@ -134,8 +122,7 @@ private final class RunningCommand {
         }
         timer = loop.after(limit) { [weak self] in
             guard let self else { return }
-            self.giveUp(
-                Gap(.timedOut, self.line, "gave no answer in \(limit.inSeconds.formatted) s"))
+            self.giveUp(Gap(.timedOut, self.line, "gave no answer in \(limit.inSeconds.formatted) s"))
         }
     }
 
@@ -163,8 +150,7 @@ private final class RunningCommand {
         guard let exit else { return }
         if openPipes.isEmpty {
             let bytes = (outputs[1] ?? []) + (outputs[2] ?? [])
-            answer(
-                .success(CommandResult(exit: exit, text: String(decoding: bytes, as: UTF8.self))))
+            answer(.success(CommandResult(exit: exit, text: String(decoding: bytes, as: UTF8.self))))
         }
         if completion == nil { onEnd() }
     }

@@ -49,8 +49,7 @@ public struct Container: Hashable, Sendable {
     /// devices of this machine. The last --user counts.
     public static func onAnotherNode(_ image: ContainerImage) -> Container {
         var container = Container(
-            ContainerImage(
-                name: image.name, dockerOptions: image.dockerOptions ?? [], mounts: image.mounts))
+            ContainerImage(name: image.name, dockerOptions: image.dockerOptions ?? [], mounts: image.mounts))
         container.options = ["--user=0:0"]
         return container
     }
@@ -96,8 +95,8 @@ public struct Container: Hashable, Sendable {
 
     // MARK: - Commands
 
-    /// The command that runs `command` in a new container. The container remains until ``removal(of:)``. With --rm,
-    /// a restart of Docker 20.10 would kill it, even with live-restore.
+    /// The command that runs `command` in a new container. The container remains until ``removal(of:)``. With --rm, a
+    /// restart of Docker 20.10 would kill it, even with live-restore.
     public func running(_ command: [String]) -> [String] {
         let devices = NodeFiles(root: root).devices.map { "--device=\(root.path($0)):\($0)" }
         let chosen = image.dockerOptions ?? Self.settings + devices
@@ -161,7 +160,6 @@ public struct Container: Hashable, Sendable {
 extension NodeFiles {
     /// The device files that the published containers get.
     var devices: [String] {
-        (names("/dev").value ?? []).filter { $0.hasPrefix("davinci") || $0 == "hisi_hdc" }
-            .map { "/dev/\($0)" }
+        (names("/dev").value ?? []).filter { $0.hasPrefix("davinci") || $0 == "hisi_hdc" }.map { "/dev/\($0)" }
     }
 }

@@ -12,8 +12,8 @@ public final class SGLangFinder {
     private let unset: [String]
     private let searchPaths: [NamedValue]
 
-    /// `environment` is the whole environment before the scripts are sourced. With a container, every question is
-    /// asked in its image. `unset` and `searchPaths` are those of ``SourcedCommand``.
+    /// `environment` is the whole environment before the scripts are sourced. With a container, every question is asked
+    /// in its image. `unset` and `searchPaths` are those of ``SourcedCommand``.
     public init(
         _ loop: Loop, environment: [String: String], unset: [String] = [],
         searchPaths: [NamedValue] = [], in container: Container? = nil
@@ -37,12 +37,9 @@ public final class SGLangFinder {
         ask(python, Self.versionQuestion, source, limit, completion) { result in
             guard result.exit == .exited(code: 0) else { return nil }
             let lines = result.text.split(separator: "\n")
-            let memfabric = lines.first { $0.hasPrefix("\(Self.memfabric) ") }?.split(
-                separator: " "
-            ).last
+            let memfabric = lines.first { $0.hasPrefix("\(Self.memfabric) ") }?.split(separator: " ").last
             // Python or the container runtime may print warnings before the answer.
-            let sglang =
-                lines.first { $0.first?.isNumber == true && !$0.contains(" ") } ?? lines.first
+            let sglang = lines.first { $0.first?.isNumber == true && !$0.contains(" ") } ?? lines.first
             return sglang.map { (String($0), memfabric.map(String.init)) }
         }
     }
@@ -85,8 +82,7 @@ public final class SGLangFinder {
         completion: @escaping (Result<CommandResult, Gap>) -> Void
     ) {
         let command = SourcedCommand(
-            words, source: source, unset: unset, searchPaths: searchPaths, in: container,
-            within: limit)
+            words, source: source, unset: unset, searchPaths: searchPaths, in: container, within: limit)
         runner.run(command.executable, command.arguments, within: limit) { [self] result in
             // The caller may drop this object at once, but the runner must live until here.
             _ = runner

@@ -1,6 +1,6 @@
-// Tries the first steps of an engine's start with its Python and environment: the imports, SGLang's own argument parser,
-// and its own loaders of the configuration and the tokenizer. No engine starts, and no die is opened. The check takes
-// as long as the import of SGLang.
+// Tries the first steps of an engine's start with its Python and environment: the imports, SGLang's own argument
+// parser, and its own loaders of the configuration and the tokenizer. No engine starts, and no die is opened. The check
+// takes as long as the import of SGLang.
 
 public import Ascend
 import Base
@@ -169,9 +169,7 @@ extension SGLangFinder {
     /// SGLang and its libraries print messages during the import. The mark identifies the answer. An end without an
     /// answer proves nothing: it may come from a time limit, from the container runtime or from this program.
     /// `subject` replaces the command line, which contains the whole program.
-    private static func fact<Value: Decodable>(
-        _ result: Result<CommandResult, Gap>, _ subject: String
-    ) -> Fact<Value> {
+    private static func fact<Value: Decodable>(_ result: Result<CommandResult, Gap>, _ subject: String) -> Fact<Value> {
         switch result {
         case .failure(let gap): return .unknown(Gap(gap.kind, subject, gap.detail))
         case .success(let result):

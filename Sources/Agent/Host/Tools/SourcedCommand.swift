@@ -22,14 +22,12 @@ public struct SourcedCommand: Hashable, Sendable {
         in container: Container? = nil, within limit: Duration = .zero
     ) {
         // The layout of CANN in an image is not known here. Both are tried, and the named one takes effect last.
-        let source =
-            container == nil ? source : source.flatMap { VendorScripts.places(of: $0).reversed() }
+        let source = container == nil ? source : source.flatMap { VendorScripts.places(of: $0).reversed() }
         let lines =
             unset.map { "unset -v \(shellQuoted($0))" } + [Self.sourcing]
             + searchPaths.map(\.shellExport) + [#"exec "${glm_command[@]}""#]
         let script = lines.joined(separator: "\n")
-        let shell =
-            ["/bin/bash", "-c", script, "bash", String(source.count)] + source + command
+        let shell = ["/bin/bash", "-c", script, "bash", String(source.count)] + source + command
         let words = container?.running(shell, within: limit) ?? shell
         executable = words[0]
         arguments = Array(words.dropFirst())

@@ -1,4 +1,5 @@
-// Reads the stacks of Python processes with py-spy. They show which rank hangs: the others wait in a collective operation.
+// Reads the stacks of Python processes with py-spy. They show which rank hangs: the others wait in a collective
+// operation.
 
 import Base
 public import EventLoop
@@ -23,8 +24,7 @@ public final class StackDumper {
                     case .success(let result): result.text
                     case .failure(let gap): "\(gap)\n"
                     }
-                completion(
-                    "==== \(process.processID) \(process.name), state \(process.state)\n\(text)")
+                completion("==== \(process.processID) \(process.name), state \(process.state)\n\(text)")
             }
         } then: {
             completion($0.joined(separator: "\n"))

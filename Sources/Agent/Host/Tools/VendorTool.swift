@@ -120,8 +120,7 @@ public final class VendorTool: ToolQuestions {
         giveUpLate()
         guard !waiting.isEmpty else { return }
         if let hanging {
-            return failAll(
-                .timedOut, "\"\(hanging)\" hangs in the driver and cannot be stopped; see dmesg")
+            return failAll(.timedOut, "\"\(hanging)\" hangs in the driver and cannot be stopped; see dmesg")
         }
         guard let executable = runner.find(program.rawValue, orAt: program.places) else {
             return failAll(.notInstalled, "not on PATH, and not in the directory of the driver")
@@ -136,8 +135,7 @@ public final class VendorTool: ToolQuestions {
     private func start(_ executable: String, _ lock: HostLock?) {
         othersSince = nil
         let optional = waiting.indices.min { waiting[$0].queueTimeout > waiting[$1].queueTimeout }
-        let question = waiting.remove(
-            at: waiting.firstIndex { $0.deadline == nil } ?? optional ?? 0)
+        let question = waiting.remove(at: waiting.firstIndex { $0.deadline == nil } ?? optional ?? 0)
         calls += 1
         asked = calls
         // The child inherits the lock when it starts. Until then this process must hold it.
@@ -155,8 +153,7 @@ public final class VendorTool: ToolQuestions {
         let result = result.flatMap { answer -> Result<CommandResult, Gap> in
             answer.text.utf8.count(where: { $0 == 10 || $0 == 13 }) <= 2048
                 ? .success(answer)
-                : .failure(
-                    Gap(.unreadable, line(question.arguments), "printed more than 2048 lines"))
+                : .failure(Gap(.unreadable, line(question.arguments), "printed more than 2048 lines"))
         }
         if case .success(let result) = result {
             let isBusy = ToolComplaint(in: result.text)?.kind == .busy
@@ -189,8 +186,7 @@ public final class VendorTool: ToolQuestions {
         let late = waiting.filter(isLate)
         waiting.removeAll(where: isLate)
         for question in late {
-            question.answer(
-                .failure(Gap(.timedOut, line(question.arguments), "earlier calls took too long")))
+            question.answer(.failure(Gap(.timedOut, line(question.arguments), "earlier calls took too long")))
         }
     }
 

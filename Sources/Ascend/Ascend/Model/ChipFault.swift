@@ -1,4 +1,5 @@
-// How bad the fault codes of a die are. The word for its health is only the level of its worst alarm, so it does not tell.
+// How bad the fault codes of a die are. The word for its health is only the level of its worst alarm, so it does not
+// tell.
 
 /// The level of a fault code, in increasing order.
 public enum ChipFault: Comparable, Sendable, CaseIterable {
@@ -36,7 +37,8 @@ public enum ChipFault: Comparable, Sendable, CaseIterable {
 }
 
 extension Die {
-    /// The worst level of its known codes. A die with the health OK may report an old fault, so it is degraded at worst.
+    /// The worst level of its known codes. A die with the health OK may report an old fault, so it is degraded at
+    /// worst.
     public var fault: ChipFault? {
         let worst = (errorCodes.value ?? []).compactMap(ChipFault.init).max()
         return health == .ok ? worst.map { min($0, .degraded) } : worst

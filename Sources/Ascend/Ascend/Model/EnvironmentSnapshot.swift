@@ -44,8 +44,7 @@ public struct EnvironmentSnapshot: Codable, Hashable, Sendable {
         self.init(
             scripts: scripts,
             variables: changed.map { variable in
-                guard let old = known[variable.name], !old.isEmpty,
-                    let range = variable.value.firstRange(of: old)
+                guard let old = known[variable.name], !old.isEmpty, let range = variable.value.firstRange(of: old)
                 else { return variable }
                 var value = variable.value
                 value.replaceSubrange(range, with: "$\(variable.name)")

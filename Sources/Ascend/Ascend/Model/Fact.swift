@@ -74,10 +74,7 @@ public struct Gap: Error, Codable, Hashable, Sendable, CustomStringConvertible {
     /// The error that the tool reported, if any.
     public let complaint: ToolComplaint.Kind?
 
-    public init(
-        _ kind: Kind, _ subject: String, _ detail: String,
-        complaint: ToolComplaint.Kind? = nil
-    ) {
+    public init(_ kind: Kind, _ subject: String, _ detail: String, complaint: ToolComplaint.Kind? = nil) {
         self.kind = kind
         self.subject = subject
         self.detail = detail
@@ -110,9 +107,7 @@ public struct Gap: Error, Codable, Hashable, Sendable, CustomStringConvertible {
 extension Fact {
     /// Parses the output of a tool. If parsing fails and the output contains an error message of the tool, that message
     /// becomes the reason. `subject` is the command line, for messages.
-    public init(
-        _ subject: String, _ text: String, _ parse: (String) throws(ParseError) -> Value
-    ) {
+    public init(_ subject: String, _ text: String, _ parse: (String) throws(ParseError) -> Value) {
         do throws(ParseError) {
             self = .known(try parse(text))
         } catch {
@@ -135,8 +130,7 @@ public struct ParseError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     public var description: String {
-        line.isEmpty
-            ? "expected \(expected), found nothing" : "expected \(expected), found \"\(line)\""
+        line.isEmpty ? "expected \(expected), found nothing" : "expected \(expected), found \"\(line)\""
     }
 }
 

@@ -36,8 +36,7 @@ public struct IdleMemory: Codable, Hashable, Sendable {
     /// Whether only the firmware uses memory of the die. Nil if the memory use is unknown.
     public func isIdle(_ die: Die) -> Bool? {
         let limit = least.first { $0.die == die.id }.map {
-            min($0.usedMegabytes, Die.idleLimitMegabytes - Self.marginMegabytes)
-                + Self.marginMegabytes
+            min($0.usedMegabytes, Die.idleLimitMegabytes - Self.marginMegabytes) + Self.marginMegabytes
         }
         return die.memory.map { $0.usedMegabytes < limit ?? Die.idleLimitMegabytes }
     }

@@ -63,15 +63,13 @@ extension NodeInventory {
         let dies = dies.value
         let holding = Set((holders.value ?? []).flatMap(\.dies))
         let held = (dies ?? []).filter { die in
-            holding.contains(die.id) || die.isAtBaseline == false
-                || die.processes.contains { !$0.isPeerContext }
+            holding.contains(die.id) || die.isAtBaseline == false || die.processes.contains { !$0.isPeerContext }
         }
         let ofHoldersAlone = holding.subtracting((dies ?? []).map(\.id))
         return InventoryDigest(
             superPodID: place?.superPodID, serverIndex: place?.serverIndex,
             dieCount: dies?.count,
-            unhealthyDies: (dies ?? []).filter { $0.health != .ok && !$0.hasOnlyHarmlessCodes }.map(
-                \.id),
+            unhealthyDies: (dies ?? []).filter { $0.health != .ok && !$0.hasOnlyHarmlessCodes }.map(\.id),
             heldDies: (held.map(\.id) + ofHoldersAlone).sorted(),
             software: shortHash([software.json, tlsSwitches.json]),
             kernel: shortHash(kernel.json), weights: shortHash(weights.json),

@@ -10,9 +10,7 @@ public struct CANNInstallation: Codable, Hashable, Sendable {
     /// The script that sets the environment variables of this toolkit. Nil if there is none.
     public let environmentScript: String?
 
-    public init(
-        version: Fact<String>, innerVersion: String?, home: String, environmentScript: String?
-    ) {
+    public init(version: Fact<String>, innerVersion: String?, home: String, environmentScript: String?) {
         self.version = version
         self.innerVersion = innerVersion
         self.home = home

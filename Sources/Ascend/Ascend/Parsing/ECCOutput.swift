@@ -21,16 +21,13 @@ extension NPUOutput {
         let entries = lines(of: text).compactMap { Entry($0) }
         func sum(_ bits: String, _ ending: String) -> Int? {
             let counts = entries.filter {
-                $0.name.contains(bits) && $0.name.hasSuffix(ending)
-                    && !$0.name.contains("nextisolated")
+                $0.name.contains(bits) && $0.name.hasSuffix(ending) && !$0.name.contains("nextisolated")
             }
             .compactMap { UInt32($0.value) }
             return counts.isEmpty ? nil : counts.reduce(0) { $0 + Int($1) }
         }
         guard let uncorrected = sum("doublebit", "errorcount") else {
-            throw ParseError(
-                expected: "a line \"HBM Double Bit Error Count : …\"",
-                line: firstLine(of: text))
+            throw ParseError(expected: "a line \"HBM Double Bit Error Count : …\"", line: firstLine(of: text))
         }
         return ECCCounts(
             corrected: sum("singlebit", "errorcount") ?? 0, uncorrected: uncorrected,

@@ -44,15 +44,14 @@ public enum HCCNOutput {
         String(try Entries(text).value("net health status"))
     }
 
-    /// Parses `-tls -g`: whether TLS is enabled. The line also explains its numbers in parentheses: `tls
-    /// switch[0](0:disable, 1:enable)`.
+    /// Parses `-tls -g`: whether TLS is enabled. The line also explains its numbers in parentheses:
+    /// `tls switch[0](0:disable, 1:enable)`.
     public static func isTLSEnabled(_ text: String) throws(ParseError) -> Bool {
         let expected = "\"tls switch[0]\" or \"tls switch[1]\""
         guard let line = lines(of: text).first(where: { $0.contains("tls switch[") }),
             let start = line.firstRange(of: "tls switch[")?.upperBound
         else {
-            throw ParseError(
-                expected: expected, line: firstLine(of: text))
+            throw ParseError(expected: expected, line: firstLine(of: text))
         }
         switch line[start...].prefix(while: { $0 != "]" }) {
         case "0": return false
@@ -65,9 +64,7 @@ public enum HCCNOutput {
     public static func ping(_ text: String) throws(ParseError) -> FabricPing {
         let all = lines(of: text)
         guard let summary = all.first(where: { $0.contains("packets transmitted") }) else {
-            throw ParseError(
-                expected: "a line \"N packets transmitted, N received\"",
-                line: lastLine(of: text))
+            throw ParseError(expected: "a line \"N packets transmitted, N received\"", line: lastLine(of: text))
         }
         let parts = summary.split(separator: ",").map { words(of: $0) }
         guard parts.count >= 2, let sent = parts[0].first.flatMap({ Int($0) }),

@@ -23,8 +23,7 @@ public enum HostFiles {
         guard numbers.count == 2, let soft = numbers[0], let hard = numbers[1] else {
             throw ParseError(expected: "a soft and a hard limit", line: line)
         }
-        return ResourceLimit(
-            soft: soft == Int.max ? nil : soft, hard: hard == Int.max ? nil : hard)
+        return ResourceLimit(soft: soft == Int.max ? nil : soft, hard: hard == Int.max ? nil : hard)
     }
 
     /// The size of a tmpfs in bytes, from `/proc/self/mounts`. Nil if no tmpfs is mounted there or if the mount options
@@ -36,8 +35,7 @@ public enum HostFiles {
         }
         guard let mount else { return nil }
         let option = words(of: mount)[3].split(separator: ",").first { $0.hasPrefix("size=") }
-        guard let size = option?.dropFirst("size=".count),
-            let number = Int(size.prefix { $0.isNumber })
+        guard let size = option?.dropFirst("size=".count), let number = Int(size.prefix { $0.isNumber })
         else { return nil }
         let unit =
             switch size.last?.lowercased() {
@@ -59,8 +57,7 @@ public enum HostFiles {
 
     /// The selected word of a kernel setting, which is in brackets: `always [madvise] never`.
     public static func chosen(in text: String) throws(ParseError) -> String {
-        guard let word = words(of: text).first(where: { $0.hasPrefix("[") && $0.hasSuffix("]") }),
-            word.count > 2
+        guard let word = words(of: text).first(where: { $0.hasPrefix("[") && $0.hasSuffix("]") }), word.count > 2
         else { throw ParseError(expected: "one word in brackets", line: text) }
         return String(word.dropFirst().dropLast())
     }

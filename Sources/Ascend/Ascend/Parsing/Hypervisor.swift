@@ -30,8 +30,7 @@ extension HostFiles {
             return .known(flags.split(separator: " ").contains("hypervisor") ? "unnamed" : "none")
         }
         guard !firmware.isEmpty else {
-            return .unknown(
-                Gap(.notInstalled, "/sys/class/dmi/id", "the firmware does not name itself"))
+            return .unknown(Gap(.notInstalled, "/sys/class/dmi/id", "the firmware does not name itself"))
         }
         return .known("none")
     }

@@ -6,8 +6,7 @@
 
 /// Splits a text into lines that end with LF, CR or CR LF. A CR LF gives an additional empty line.
 func lines(of text: String) -> [Substring] {
-    text.utf8.split(omittingEmptySubsequences: false) { $0 == 10 || $0 == 13 }
-        .map { Substring($0) }
+    text.utf8.split(omittingEmptySubsequences: false) { $0 == 10 || $0 == 13 }.map { Substring($0) }
 }
 
 /// The first line that is not empty, for error messages.

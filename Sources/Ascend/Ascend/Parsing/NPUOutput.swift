@@ -38,8 +38,7 @@ public enum NPUOutput {
         var chips: [ChipAddress: DieID] = [:]
         for row in rows[(header + 1)...] {
             let words = words(of: row)
-            guard words.count >= max(2, titles.count), let card = Int(words[0]),
-                let chip = Int(words[1])
+            guard words.count >= max(2, titles.count), let card = Int(words[0]), let chip = Int(words[1])
             else { throw ParseError(expected: "\(titles.joined(separator: ", "))", line: row) }
             func id(_ title: String) -> Int? {
                 titles.firstIndex(of: title).flatMap { Int(words[$0]) }
@@ -54,8 +53,7 @@ public enum NPUOutput {
     /// Parses `info -t health -i N -c C`.
     public static func health(_ text: String) throws(ParseError) -> HealthReport {
         let entries = lines(of: text).compactMap { Entry($0) }
-        guard let health = entries.first(where: { ["health", "healthstatus"].contains($0.name) })
-        else {
+        guard let health = entries.first(where: { ["health", "healthstatus"].contains($0.name) }) else {
             throw ParseError(expected: "a line \"Health : …\"", line: firstLine(of: text))
         }
         let codes = words(of: entries.first { $0.name == "errorcode" }?.value ?? "")

@@ -32,8 +32,7 @@ extension NPUTable {
         let rows = lines(of: text).compactMap { line in cells(of: line).map { ($0, line) } }
         // Limit the size, because later queries run once for each die, and the doctor compares all processes.
         guard rows.count <= 1024, rows.allSatisfy({ $1.utf8.count <= 512 }) else {
-            throw ParseError(
-                expected: "a table of at most 1024 rows of 512 bytes", line: firstLine(of: text))
+            throw ParseError(expected: "a table of at most 1024 rows of 512 bytes", line: firstLine(of: text))
         }
         for (cells, line) in rows { try reader.take(cells, line) }
         self = try reader.finished(text)
@@ -85,14 +84,12 @@ private struct TableReader {
             throw ParseError(expected: "the rows of the dies after their header", line: first)
         }
         if let upper {
-            throw ParseError(
-                expected: "a second row of the die", line: upper.joined(separator: " | "))
+            throw ParseError(expected: "a second row of the die", line: upper.joined(separator: " | "))
         }
         guard part == .processes else {
             throw ParseError(expected: "the table of processes below that of the dies", line: first)
         }
-        return NPUTable(
-            version: version, dies: dies, hasPhysicalIDs: hasPhysicalIDs, unreadRows: unreadRows)
+        return NPUTable(version: version, dies: dies, hasPhysicalIDs: hasPhysicalIDs, unreadRows: unreadRows)
     }
 
     private mutating func takeDie(_ cells: [Substring], _ line: Substring) throws(ParseError) {
@@ -111,14 +108,10 @@ private struct TableReader {
         dies.append(new)
     }
 
-    private func die(
-        _ upper: [Substring], _ lower: [Substring], _ line: Substring
-    ) throws(ParseError) -> Die {
+    private func die(_ upper: [Substring], _ lower: [Substring], _ line: Substring) throws(ParseError) -> Die {
         let names = words(of: upper.first ?? "")
         let places = words(of: lower.first ?? "")
-        guard let card = names.first.flatMap({ Int($0) }),
-            let chip = places.first.flatMap({ Int($0) })
-        else {
+        guard let card = names.first.flatMap({ Int($0) }), let chip = places.first.flatMap({ Int($0) }) else {
             throw ParseError(expected: "the numbers of card and chip", line: line)
         }
         guard let health = cell("Health", of: upper, upperHeader), !health.isEmpty,
@@ -152,8 +145,7 @@ private struct TableReader {
         let surplus = cells.count - processHeader.count
         if surplus > 0, let name = processHeader.firstIndex(of: "process name") {
             cells.replaceSubrange(
-                name...(name + surplus),
-                with: [Substring(cells[name...(name + surplus)].joined(separator: "|"))])
+                name...(name + surplus), with: [Substring(cells[name...(name + surplus)].joined(separator: "|"))])
         }
         let place = words(of: cells.first ?? "").compactMap { Int($0) }
         guard place.count == 2,
@@ -166,17 +158,14 @@ private struct TableReader {
             processID: id,
             name: String(cell("process name", of: cells, processHeader) ?? ""),
             memoryMegabytes: memory,
-            containerProcessID: cell("process id in container", of: cells, processHeader)
-                .flatMap { Int32($0) })
+            containerProcessID: cell("process id in container", of: cells, processHeader).flatMap { Int32($0) })
         let address = ChipAddress(card: place[0], chip: place[1])
         for index in dies.indices where dies[index].address == address {
             dies[index].processes.append(process)
         }
     }
 
-    private func cell(
-        _ title: Substring, of cells: [Substring], _ header: [Substring]
-    ) -> Substring? {
+    private func cell(_ title: Substring, of cells: [Substring], _ header: [Substring]) -> Substring? {
         guard let index = header.firstIndex(of: title), cells.indices.contains(index) else {
             return nil
         }
@@ -185,9 +174,7 @@ private struct TableReader {
 
     /// The values of a cell by their names in the header, without units. A value with two parts has a slash between
     /// them, with or without spaces: `61609/ 65536`.
-    private func figures(
-        of cell: Substring, under header: Substring
-    ) -> [String: [Substring]] {
+    private func figures(of cell: Substring, under header: Substring) -> [String: [Substring]] {
         var rest = words(of: cell.replacing("/", with: " / "))[...]
         var figures: [String: [Substring]] = [:]
         for title in words(of: header) {

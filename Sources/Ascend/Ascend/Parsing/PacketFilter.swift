@@ -59,15 +59,12 @@ public enum PacketFilter {
         return reached(chains.filter { !$0.name.hasPrefix("inet \(ownTablePrefix)") })
     }
 
-    private static func readNFT(
-        _ words: [Substring], _ line: Substring, _ table: String, into chain: inout Chain
-    ) {
+    private static func readNFT(_ words: [Substring], _ line: Substring, _ table: String, into chain: inout Chain) {
         if words.first == "type" {
             let hook = words.firstIndex(of: "hook").map { words.dropFirst($0 + 1).first }
             chain.isBase = words.contains("filter") && ["input", "output"].contains(hook)
             if words.contains("drop;") {
-                chain.rules.append(
-                    FilterRule("nft: \(chain.name): policy drop", isForAll: true))
+                chain.rules.append(FilterRule("nft: \(chain.name): policy drop", isForAll: true))
             }
             return
         }
@@ -80,8 +77,7 @@ public enum PacketFilter {
         let counter: Set<Substring> = ["counter", "packets", "bytes"]
         let condition = words.prefix { !blockingActions.contains($0) }
             .filter { !counter.contains($0) && Int($0) == nil }
-        chain.rules.append(
-            FilterRule("nft: \(chain.name): \(quotable(line))", isForAll: condition.isEmpty))
+        chain.rules.append(FilterRule("nft: \(chain.name): \(quotable(line))", isForAll: condition.isEmpty))
     }
 
     /// Parses `iptables -S`.
@@ -89,8 +85,7 @@ public enum PacketFilter {
         var chains: [Chain] = []
         func index(of name: Substring) -> Int {
             if let known = chains.firstIndex(where: { $0.name == name }) { return known }
-            chains.append(
-                Chain(name: String(name), isBase: name == "INPUT" || name == "OUTPUT"))
+            chains.append(Chain(name: String(name), isBase: name == "INPUT" || name == "OUTPUT"))
             return chains.count - 1
         }
         for line in lines(of: text) {
@@ -100,14 +95,12 @@ public enum PacketFilter {
                 throw ParseError(expected: "the rules of iptables -S", line: line)
             }
             let chain = index(of: words[1])
-            let target = words.firstIndex { $0 == "-j" || $0 == "-g" }
-                .flatMap { words.dropFirst($0 + 1).first }
+            let target = words.firstIndex { $0 == "-j" || $0 == "-g" }.flatMap { words.dropFirst($0 + 1).first }
             let text = "iptables: \(quotable(line))"
             if kind == "-P", words.dropFirst(2).first == "DROP" {
                 chains[chain].rules.append(FilterRule(text, isForAll: true))
             } else if let target, ["DROP", "REJECT"].contains(target) {
-                chains[chain].rules.append(
-                    FilterRule(text, isForAll: words.dropFirst(2).first == "-j"))
+                chains[chain].rules.append(FilterRule(text, isForAll: words.dropFirst(2).first == "-j"))
             } else if let target {
                 chains[chain].jumps.append(String(target))
             }

@@ -11,8 +11,7 @@ public struct VersionFile: Hashable, Sendable {
         let all = lines(of: text)
         beginning = quotable(firstLine(of: text))
         values = Dictionary(
-            all.compactMap { Entry($0, separator: { $0 == "=" || $0 == ":" }) }
-                .map { ($0.name, String($0.value)) },
+            all.compactMap { Entry($0, separator: { $0 == "=" || $0 == ":" }) }.map { ($0.name, String($0.value)) },
             uniquingKeysWith: { first, _ in first })
     }
 
@@ -69,13 +68,10 @@ public enum PythonPackages {
         let packages = lines(of: text).compactMap { line -> PackageVersion? in
             let words = words(of: line)
             guard words.count == 3, words[0] == "glm-package" else { return nil }
-            return PackageVersion(
-                name: String(words[1]), version: words[2] == "-" ? nil : String(words[2]))
+            return PackageVersion(name: String(words[1]), version: words[2] == "-" ? nil : String(words[2]))
         }
         guard !packages.isEmpty else {
-            throw ParseError(
-                expected: "lines \"glm-package NAME VERSION\"",
-                line: lastLine(of: text))
+            throw ParseError(expected: "lines \"glm-package NAME VERSION\"", line: lastLine(of: text))
         }
         return packages
     }

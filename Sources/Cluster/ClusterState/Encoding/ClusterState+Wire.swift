@@ -100,9 +100,7 @@ extension GroupFailure: CBORRecord {
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(
-            generation: fields.next(), cause: fields.next(), time: fields.next(),
-            amendments: fields.next())
+        try self.init(generation: fields.next(), cause: fields.next(), time: fields.next(), amendments: fields.next())
     }
 }
 
@@ -158,8 +156,7 @@ extension Pairing: CBORRecord {
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
-            rule: fields.next(), partners: fields.next(), decodeRanks: fields.next(),
-            isAtRankLimit: fields.next())
+            rule: fields.next(), partners: fields.next(), decodeRanks: fields.next(), isAtRankLimit: fields.next())
     }
 }
 
@@ -169,7 +166,6 @@ extension TransferRule: CBORRecord {
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(
-            version: fields.next(), sharesStore: fields.next(), decodeRankLimit: fields.next())
+        try self.init(version: fields.next(), sharesStore: fields.next(), decodeRankLimit: fields.next())
     }
 }

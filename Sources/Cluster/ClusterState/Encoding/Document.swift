@@ -43,8 +43,8 @@ extension WireDocument {
         self = value
     }
 
-    /// The value with its texts, lists and numbers cut to what a correct node sends. The leader copies the reasons of other
-    /// nodes into the log, and Raft refuses a large entry.
+    /// The value with its texts, lists and numbers cut to what a correct node sends. The leader copies the reasons of
+    /// other nodes into the log, and Raft refuses a large entry.
     public var shortened: Self? { try? Self(json: json.shortened()) }
 }
 

@@ -62,8 +62,7 @@ extension Takeover: WireDocument {
 extension LogFinding: WireDocument {
     /// The initializers limit the texts.
     public var validated: LogFinding? {
-        let numbers = [worldRank, die, accused?.die, accused?.nodeRank, position, count].compactMap
-        { $0 }
+        let numbers = [worldRank, die, accused?.die, accused?.nodeRank, position, count].compactMap { $0 }
         guard (numbers + (accused?.worldRanks ?? [])).allSatisfy((0...1 << 53).contains) else {
             return nil
         }
@@ -71,9 +70,7 @@ extension LogFinding: WireDocument {
             kind: kind, line: line, time: TimeSpan(earliest: time.earliest, latest: time.latest),
             worldRank: worldRank, die: die,
             accused: accused.map {
-                Accused(
-                    worldRanks: $0.worldRanks, nodeRank: $0.nodeRank, address: $0.address,
-                    die: $0.die)
+                Accused(worldRanks: $0.worldRanks, nodeRank: $0.nodeRank, address: $0.address, die: $0.die)
             },
             context: LogContext(
                 phase: context.phase, message: context.message, frames: context.frames,
@@ -94,7 +91,6 @@ extension LoadingProgress: CBORRecord {
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(
-            phase: fields.next(), steps: Steps(done: fields.next(), total: fields.next()),
-            moves: fields.next())
+            phase: fields.next(), steps: Steps(done: fields.next(), total: fields.next()), moves: fields.next())
     }
 }

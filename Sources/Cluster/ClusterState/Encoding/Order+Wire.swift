@@ -49,8 +49,7 @@ extension Strategy: CBORRecord {
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(
-            isAtOnce: fields.next(), mayBorrow: fields.next(), mayInterrupt: fields.next())
+        try self.init(isAtOnce: fields.next(), mayBorrow: fields.next(), mayInterrupt: fields.next())
     }
 }
 

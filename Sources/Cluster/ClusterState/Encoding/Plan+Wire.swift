@@ -12,9 +12,7 @@ extension Deployment: CBORRecord {
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(
-            profile: fields.next(), modelPath: fields.next(),
-            engine: fields.next(), policy: fields.next())
+        try self.init(profile: fields.next(), modelPath: fields.next(), engine: fields.next(), policy: fields.next())
         endpoint = try fields.next()
         fallbacks = try fields.next()
     }
@@ -55,8 +53,7 @@ extension EngineKind: CBORRecord {
         case 3: self = try .command(fields.next())
         case 4:
             self = try .container(
-                ContainerImage(
-                    name: fields.next(), dockerOptions: fields.next(), mounts: fields.next()))
+                ContainerImage(name: fields.next(), dockerOptions: fields.next(), mounts: fields.next()))
         default: throw fields.invalid(Self.self)
         }
     }
@@ -76,9 +73,7 @@ extension Plan: CBORRecord {
 
 extension Assignment: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(
-            name, role, index, ranks, distInit, http, bootstrap, store, needs, launchHash,
-            metricsPort)
+        output.record(name, role, index, ranks, distInit, http, bootstrap, store, needs, launchHash, metricsPort)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -101,9 +96,7 @@ extension UnplacedGroup: CBORRecord {
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(
-            name: fields.next(), role: fields.next(), formerNodes: fields.next(),
-            reason: fields.next())
+        try self.init(name: fields.next(), role: fields.next(), formerNodes: fields.next(), reason: fields.next())
     }
 }
 
@@ -121,8 +114,6 @@ extension PlannedWorker: CBORRecord {
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
-        try self.init(
-            group: fields.next(), role: fields.next(), http: fields.next(),
-            bootstrapPort: fields.next())
+        try self.init(group: fields.next(), role: fields.next(), http: fields.next(), bootstrapPort: fields.next())
     }
 }

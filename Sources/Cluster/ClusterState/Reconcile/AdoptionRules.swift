@@ -1,5 +1,5 @@
-// Engines that the agreed state does not know may serve, so no node ends them by itself. The leader takes over each such
-// generation whose ranks all run, and ends a generation that can no longer serve.
+// Engines that the agreed state does not know may serve, so no node ends them by itself. The leader takes over each
+// such generation whose ranks all run, and ends a generation that can no longer serve.
 
 import Base
 import Planning
@@ -14,13 +14,10 @@ struct AdoptionRules: Rules {
     func adoptOrphans(_ next: inout ReplicatedState) {
         for orphan in seen.orphans {
             let (id, wait) = (orphan.id, wait(for: orphan))
-            situation.decision.waits[id.group] = Wait(
-                .waiting, .waits(.lostLaunch(id.group, id.generation, wait)))
-            guard wait == .number || wait == .agreement,
-                seen.unreported.allSatisfy({ seen.absences[$0] != nil })
+            situation.decision.waits[id.group] = Wait(.waiting, .waits(.lostLaunch(id.group, id.generation, wait)))
+            guard wait == .number || wait == .agreement, seen.unreported.allSatisfy({ seen.absences[$0] != nil })
             else { continue }
-            next.adopt(
-                id, wait == .number ? nil : assignment(of: orphan), of: orphan.cluster, stamp)
+            next.adopt(id, wait == .number ? nil : assignment(of: orphan), of: orphan.cluster, stamp)
         }
     }
 
@@ -33,12 +30,9 @@ struct AdoptionRules: Rules {
         }
         let role = plan.wanted.first { $0.name == name }?.role
         let size = role.map { deployment.profile.role($0)?.nodes ?? 1 }
-        let isWhole =
-            size.map { (0..<$0).allSatisfy { orphan.holders[NodeRank($0)] != nil } } ?? false
+        let isWhole = size.map { (0..<$0).allSatisfy { orphan.holders[NodeRank($0)] != nil } } ?? false
         guard isWhole || orphan.silent.isEmpty else { return .holders(orphan.silent) }
-        if let owner = plan.storeOwner, owner != name, plan.group(name)?.store != nil,
-            mayHaveOrphan(owner)
-        {
+        if let owner = plan.storeOwner, owner != name, plan.group(name)?.store != nil, mayHaveOrphan(owner) {
             return .storeOwner(owner)
         }
         // The next plan places an engine where it runs. It does the same for a router if the node may keep it.
@@ -60,8 +54,7 @@ struct AdoptionRules: Rules {
                 && seen.unreported.contains { node in
                     seen.absences[node].map {
                         $0.hostAnswers && $0.duration < GroupWait.adoptionLimit
-                    }
-                        ?? true
+                    } ?? true
                 }
     }
 }

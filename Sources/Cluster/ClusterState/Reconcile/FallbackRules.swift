@@ -21,11 +21,9 @@ struct FallbackRules: Rules {
 
     /// Whether each role gets a group on nodes that can start one.
     private func fits(_ variant: Deployment) -> Bool {
-        let candidates = situation.nodes.candidates().excluding(fromPenalty: Candidate.unfitPenalty)
-            .map {
-                seen.absences[$0.node] != nil && !state.runsEngine(on: $0.node)
-                    ? $0.with(.unusable) : $0
-            }
+        let candidates = situation.nodes.candidates().excluding(fromPenalty: Candidate.unfitPenalty).map {
+            seen.absences[$0.node] != nil && !state.runsEngine(on: $0.node) ? $0.with(.unusable) : $0
+        }
         let holdings = situation.nodes.holdings(on: candidates)
         let plan = situation.schedule(variant, on: candidates, keeping: holdings)
         return holdings.missingRoles(in: plan, of: variant.profile).isEmpty
@@ -57,9 +55,7 @@ struct FallbackRules: Rules {
             $0.role == role && (!isReturn || $0.revision == state.revision)
         }
         // A new cluster waits for its nodes.
-        let hasBegun =
-            state.provenRevision > 0 || state.isFallback
-            || state.instances.contains { $0.role == role }
+        let hasBegun = state.provenRevision > 0 || state.isFallback || state.instances.contains { $0.role == role }
         guard let plan = state.plan, !runs, hasBegun else { return false }
         // After a power cut, the nodes do not all boot at the same time.
         let grace = max(timing.planGrace, state.patience(of: role.group(0)))
@@ -85,13 +81,11 @@ struct FallbackRules: Rules {
         if let taint = unfitNode(of: group) {
             if taint.nodeFinding != nil { return true }
             // The node may heal, and a fallback ends the other groups. The gate renews its taint after five minutes.
-            return situation.hasCome(
-                taint.since + min(state.patience(of: group.name), .seconds(240)))
+            return situation.hasCome(taint.since + min(state.patience(of: group.name), .seconds(240)))
         }
         // By then, each node has had its turn to be replaced.
         let limit = timing.obstacleLimit * (group.nodes.count + 2)
-        let isBlocked =
-            seen[group.name].gate.examination?.blockedFor.values.contains { $0 >= limit } ?? false
+        let isBlocked = seen[group.name].gate.examination?.blockedFor.values.contains { $0 >= limit } ?? false
         let isBudgetUsed =
             state.hasFailed(group.name)
             && state.record(of: group.name).series.count >= timing.restartBudget
@@ -163,7 +157,6 @@ extension Rules {
     /// Whether the first attempt of a group under the revision in force has come to nothing.
     func hasFailedOrIsBlocked(_ group: Assignment) -> Bool {
         state.hasFailed(group.name) || hasUnfitNode(group)
-            || seen[group.name].gate.examination?.hasBlocked(group.nodes, for: timing.obstacleLimit)
-                == true
+            || seen[group.name].gate.examination?.hasBlocked(group.nodes, for: timing.obstacleLimit) == true
     }
 }

@@ -45,8 +45,8 @@ struct HealthRules: Rules {
             && state.taints.contains { $0.endsWithService(at: stamp.time) && instance.has($0.node) }
     }
 
-    /// Ends the instances that have lost their transfer store, or that have a rank on a revoked node. The engine there may
-    /// still answer, but must get no requests.
+    /// Ends the instances that have lost their transfer store, or that have a rank on a revoked node. The engine there
+    /// may still answer, but must get no requests.
     func endDependents(_ next: inout ReplicatedState) {
         for record in state.groups where record.hasCurrent && state.instance(record.id) == nil {
             // The row of its instance was unusable.
@@ -81,17 +81,15 @@ struct HealthRules: Rules {
                 continue
             }
             if instance.isRetired, state.pause != nil { continue }
-            return instance.isRetired
-                ? next.withdraw(instance.id, stamp) : next.eject(instance.id, finding, stamp)
+            return instance.isRetired ? next.withdraw(instance.id, stamp) : next.eject(instance.id, finding, stamp)
         }
     }
 
-    /// An ejected group returns when it has passed its tests for some time, or when its role has no other group. That time
-    /// doubles with each ejection, because the router forgets the prefixes of a group that leaves it.
+    /// An ejected group returns when it has passed its tests for some time, or when its role has no other group. That
+    /// time doubles with each ejection, because the router forgets the prefixes of a group that leaves it.
     func readmit(_ next: inout ReplicatedState) {
         for instance in supervised where instance.isEjected {
-            let delay = min(
-                Self.readmissionDelay * (1 << min(instance.ejections, 8)), timing.settleAfter)
+            let delay = min(Self.readmissionDelay * (1 << min(instance.ejections, 8)), timing.settleAfter)
             var returns =
                 !hasTests
                 || !state.workers.contains {
@@ -116,20 +114,15 @@ struct HealthRules: Rules {
                 next.end(instance.id, cause, failedAt: time, stamp)
                 continue
             }
-            let diagnosis =
-                cause.diagnosis ?? FailureDiagnosis(.notServing, of: place, at: finding.since)
-            next.end(
-                instance.id, EndCause(cause.reason, diagnosis: diagnosis), failedAt: finding.since,
-                stamp)
+            let diagnosis = cause.diagnosis ?? FailureDiagnosis(.notServing, of: place, at: finding.since)
+            next.end(instance.id, EndCause(cause.reason, diagnosis: diagnosis), failedAt: finding.since, stamp)
             restartJointly(with: instance, finding, &next)
         }
     }
 
-    /// If nothing serves and lone restarts did not help, the partners restart too. One that still loads has met no other
-    /// group, so it continues.
-    private func restartJointly(
-        with failed: Instance, _ finding: CanaryFinding, _ next: inout ReplicatedState
-    ) {
+    /// If nothing serves and lone restarts did not help, the partners restart too. One that still loads has met no
+    /// other group, so it continues.
+    private func restartJointly(with failed: Instance, _ finding: CanaryFinding, _ next: inout ReplicatedState) {
         // With a spare, the second restart is on another node.
         let loneRestarts = state.hasSpare ? 2 : 1
         guard finding.mayLieInPair, next.record(of: failed.name).series.failedTests > loneRestarts,
@@ -146,9 +139,7 @@ struct HealthRules: Rules {
 
     func improveDiagnoses(_ next: inout ReplicatedState) {
         for record in state.groups {
-            if let age = seen[record.name].betterDiagnosis?.age,
-                situation.hasPassed(Self.diagnosisDelay, age)
-            {
+            if let age = seen[record.name].betterDiagnosis?.age, situation.hasPassed(Self.diagnosisDelay, age) {
                 _ = amend(record.name, &next)
             }
         }

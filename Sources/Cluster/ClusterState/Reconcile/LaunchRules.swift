@@ -44,9 +44,7 @@ struct LaunchRules: Rules {
             let (name, facts) = (record.name, seen[record.name])
             var wait = obstacle(to: record) ?? pause(of: record)
             if wait == nil, let group = state.plan?.group(name) {
-                wait =
-                    turn(of: group, in: next) ?? lastObstacle(to: group, after: record.lastEnd)
-                    ?? Wait(.starting)
+                wait = turn(of: group, in: next) ?? lastObstacle(to: group, after: record.lastEnd) ?? Wait(.starting)
                 wait?.isLaunchNear = true
             }
             situation.decision.waits[name] = wait
@@ -64,10 +62,10 @@ struct LaunchRules: Rules {
         }
     }
 
-    /// A group that restarts beside a healthy one passes a test first. That would cost a router with fixed workers two restarts.
+    /// A group that restarts beside a healthy one passes a test first. That would cost a router with fixed workers two
+    /// restarts.
     private func mustPass(_ group: Assignment) -> Bool {
-        hasTests && hasHealthyPeer(group.name)
-            && !seen.instances.values.contains { $0.workers == .fixed }
+        hasTests && hasHealthyPeer(group.name) && !seen.instances.values.contains { $0.workers == .fixed }
     }
 
     /// Why a group is far from its launch.
@@ -91,8 +89,7 @@ struct LaunchRules: Rules {
     private func missingNode(of group: GroupName) -> GroupWait? {
         let nodes = state.plan?.group(group)?.nodes ?? []
         if let rank = nodes.firstIndex(where: { seen.absences[$0] != nil }) {
-            return .absentRank(
-                RankPlace(NodeRank(rank), on: nodes[rank]), situation.decision.takeovers[group])
+            return .absentRank(RankPlace(NodeRank(rank), on: nodes[rank]), situation.decision.takeovers[group])
         }
         return nodes.first(where: seen.unreported.contains).map { .firstReport($0) }
     }
@@ -100,20 +97,18 @@ struct LaunchRules: Rules {
     /// The pause grows with each failure in a row.
     private func pause(of record: GroupRecord) -> Wait? {
         // Groups that have failed together get different pauses, and each leader computes the same ones.
-        var generator = SeededGenerator(
-            seed: record.name.name.utf8.fnv1a &+ record.generation.value)
+        var generator = SeededGenerator(seed: record.name.name.utf8.fnv1a &+ record.generation.value)
         let pause = timing.backoff.delay(attempt: record.failures, using: &generator)
         let gone = seen[record.name].goneFor
         guard !situation.hasPassed(pause, gone) else { return nil }
-        var wait = Wait(
-            .backoff, .backoff(state.restartRule(of: record.name), lastEnd: record.lastEnd))
+        var wait = Wait(.backoff, .backoff(state.restartRule(of: record.name), lastEnd: record.lastEnd))
         wait.launchIn = pause - gone
         wait.isLaunchNear = situation.hasPassed(pause - Self.gateLead, gone)
         return wait
     }
 
-    /// The groups of a role try suspects one at a time. After a failure they are then all idle, so the scheduler can give
-    /// their best nodes to one group, and ends no load for that.
+    /// The groups of a role try suspects one at a time. After a failure they are then all idle, so the scheduler can
+    /// give their best nodes to one group, and ends no load for that.
     private func turn(of group: Assignment, in next: ReplicatedState) -> Wait? {
         func triesSuspect(_ nodes: [NodeID]) -> Bool {
             state.taints.contains { $0.endsWithService(at: stamp.time) && nodes.contains($0.node) }
@@ -131,9 +126,7 @@ struct LaunchRules: Rules {
     private func lastObstacle(to group: Assignment, after lastEnd: EndReason?) -> Wait? {
         let facts = seen[group.name]
         let gate = facts.gate.obstacle()
-        if let wait = facts.awaitedReport ?? occupants(of: group) ?? store(of: group)
-            ?? workers(of: group)
-        {
+        if let wait = facts.awaitedReport ?? occupants(of: group) ?? store(of: group) ?? workers(of: group) {
             // A finding of the gate explains more than the groups that wait for its end.
             if case .leftovers = wait, case .gateFinding = gate {
                 return gate.map { Wait(.waiting, .waits($0)) }
@@ -161,7 +154,8 @@ struct LaunchRules: Rules {
         return all.isEmpty ? nil : .leftovers(all)
     }
 
-    /// The ended shards of groups that have left the node of rank 0. The new ranks could connect to their dist-init port.
+    /// The ended shards of groups that have left the node of rank 0. The new ranks could connect to their dist-init
+    /// port.
     private func formerEngines(on group: Assignment) -> [Leftover] {
         guard group.nodes.count > 1 else { return [] }
         let master = group.nodes[0]
@@ -185,14 +179,14 @@ struct LaunchRules: Rules {
             !state.instances.contains {
                 // The tests may be wrong about a deployment that has never answered, so it gets its address.
                 let verdict = seen[$0].verdict
-                return $0.role == role && $0.isAdmitted
-                    && (verdict.answers == .yes || verdict == .neverAnswered)
+                return $0.role == role && $0.isAdmitted && (verdict.answers == .yes || verdict == .neverAnswered)
             }
         }.map { .role($0) }
     }
 
-    /// A decode group forgets a prefill group only after heartbeats have failed. If the prefill group returned sooner at the
-    /// same address, the decode group would take it for the old one. Nil if no running decode group can have known it.
+    /// A decode group forgets a prefill group only after heartbeats have failed. If the prefill group returned sooner
+    /// at the same address, the decode group would take it for the old one. Nil if no running decode group can have
+    /// known it.
     private func silence(before group: Assignment) -> Duration? {
         guard group.role == .prefill, let last = state.latest(of: group.name),
             last.assignment.ranks[0] == group.ranks[0]
@@ -211,8 +205,6 @@ struct LaunchRules: Rules {
         guard deployment.engine == .rehearsal else {
             return seen[group.name].gate.examination?.transfer
         }
-        return TransferRule(
-            MemFabric.rehearsed(
-                deployment.profile.environment(of: role)[MemFabric.rehearsalVariable]))
+        return TransferRule(MemFabric.rehearsed(deployment.profile.environment(of: role)[MemFabric.rehearsalVariable]))
     }
 }

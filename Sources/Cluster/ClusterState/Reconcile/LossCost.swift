@@ -23,20 +23,18 @@ public struct LossCost: Codable, Hashable, Sendable {
     public let loadSeconds: Double?
 
     /// One cost for each role. `keepsLeader` tells whether a majority of the voters remains without a node.
-    public static func all(in cluster: SchedulerInput, keepsLeader: (NodeID) -> Bool) -> [LossCost]
-    {
+    public static func all(in cluster: SchedulerInput, keepsLeader: (NodeID) -> Bool) -> [LossCost] {
         let state = cluster.state
         guard state.isServing else { return [] }
         let pods = Dictionary(cluster.members.map { ($0.node, $0.superPod) }) { first, _ in first }
         return state.workers.grouped(by: \.role).compactMap { role, groups in
             // Nodes that are equal in these respects cost the same.
-            let kinds = groups.flatMap { group in group.nodes.map { (group: group, node: $0) } }
-                .grouped {
-                    [
-                        pods[$0.node] ?? nil, "\($0.group.name == state.plan?.storeOwner)",
-                        "\(keepsLeader($0.node))",
-                    ]
-                }
+            let kinds = groups.flatMap { group in group.nodes.map { (group: group, node: $0) } }.grouped {
+                [
+                    pods[$0.node] ?? nil, "\($0.group.name == state.plan?.storeOwner)",
+                    "\(keepsLeader($0.node))",
+                ]
+            }
             return kinds.map(\.members[0].node).map {
                 LossCost(of: $0, role, keepsLeader: keepsLeader($0), in: cluster)
             }
@@ -51,15 +49,10 @@ public struct LossCost: Codable, Hashable, Sendable {
         let repair = Preview(losing: node, keepsLeader: keepsLeader, in: cluster, end: &end)
         let fallsBack = end.isFallback && end.revision != cluster.state.revision
         let isReduced = repair.final.contains { end in
-            end.serving
-                < min(
-                    end.wanted,
-                    Set(cluster.state.workers.filter { $0.role == end.role }.map(\.name)).count)
+            end.serving < min(end.wanted, Set(cluster.state.workers.filter { $0.role == end.role }.map(\.name)).count)
         }
         self.role = role
-        outcome =
-            !repair.servesAtEnd
-            ? .outage : fallsBack ? .fallback : isReduced ? .reduced : .full
+        outcome = !repair.servesAtEnd ? .outage : fallsBack ? .fallback : isReduced ? .reduced : .full
         (loadsWithoutAnswer, loadSeconds) = (repair.loadsWithoutAnswer, repair.loadSeconds)
     }
 

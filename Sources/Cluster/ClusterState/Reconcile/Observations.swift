@@ -99,7 +99,8 @@ public struct GroupFacts: Sendable {
     /// A node that may still run an earlier generation, and has not said otherwise.
     public var awaitedReport: GroupWait?
     public var gate = Gate.unneeded
-    /// The fingerprints of the errors in the inventories of its nodes. Nil unless these were taken while it ran, and it serves.
+    /// The fingerprints of the errors in the inventories of its nodes. Nil unless these were taken while it ran, and it
+    /// serves.
     public var errorsWhileServing: [String]?
     /// A diagnosis of its last failure that says more than the agreed one, and how long that is known.
     public var betterDiagnosis: (diagnosis: FailureDiagnosis, age: Duration)?
@@ -136,9 +137,7 @@ public enum Gate: Sendable {
     var examination: Examination? { if case .examined(let found) = self { found } else { nil } }
 
     /// Why the group cannot be launched. Only the selected findings count.
-    func obstacle(expires: Bool = true, counting counts: (GateFinding) -> Bool = { _ in true })
-        -> GroupWait?
-    {
+    func obstacle(expires: Bool = true, counting counts: (GateFinding) -> Bool = { _ in true }) -> GroupWait? {
         switch self {
         case .unneeded: return nil
         case .pending: return .examination(isRepeated: false)
@@ -148,13 +147,13 @@ public enum Gate: Sendable {
                 return found.isFresh || !expires ? nil : .examination(isRepeated: true)
             }
             return .gateFinding(
-                check: first.check.number, node: first.node, evidence: first.text,
-                more: obstacles.count - 1)
+                check: first.check.number, node: first.node, evidence: first.text, more: obstacles.count - 1)
         }
     }
 }
 
-/// A generation that is newer than the last one of its group in the agreed state. Its launch was lost with the disks of nodes.
+/// A generation that is newer than the last one of its group in the agreed state. Its launch was lost with the disks of
+/// nodes.
 public struct Orphan: Hashable, Sendable {
     public let id: InstanceID
     /// The node of each rank, as far as nodes have reported. Empty if no rank runs any more.

@@ -15,8 +15,7 @@ struct PlanRules: Rules {
 
     func schedule(_ next: inout ReplicatedState) {
         let candidates = nodes.candidates()
-        var plan = situation.schedule(
-            deployment, on: candidates, keeping: nodes.holdings(on: candidates))
+        var plan = situation.schedule(deployment, on: candidates, keeping: nodes.holdings(on: candidates))
         plan.revision = state.revision
         if state.plan == nil {
             guard !seen.awaitsEngines else { return }
@@ -59,9 +58,7 @@ struct PlanRules: Rules {
         let isSpare = state.plan?.spares.contains(new[rank]) ?? false
         let rest = (isSpare ? timing.stableView : nodes.patience(with: node)) - absence.duration
         let isTimed = state.current(of: group.name) == nil && rest > .zero
-        return .successor(
-            RankPlace(NodeRank(rank), on: new[rank]), at: isTimed ? (stamp.time + rest).second : nil
-        )
+        return .successor(RankPlace(NodeRank(rank), on: new[rank]), at: isTimed ? (stamp.time + rest).second : nil)
     }
 
 }
@@ -89,8 +86,6 @@ extension ReplicatedState {
 extension WallTime {
     /// The time without its milliseconds, so that a repeated message does not change when two clocks drift.
     public var second: WallTime {
-        WallTime(
-            millisecondsSinceEpoch: millisecondsSinceEpoch - (millisecondsSinceEpoch % 1000 + 1000)
-                % 1000)
+        WallTime(millisecondsSinceEpoch: millisecondsSinceEpoch - (millisecondsSinceEpoch % 1000 + 1000) % 1000)
     }
 }

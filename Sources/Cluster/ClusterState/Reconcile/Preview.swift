@@ -1,5 +1,5 @@
-// What an order would do. The preview applies the order to a copy of the state, and runs `reconcile`
-// on it until nothing changes. It assumes that nothing fails, and that each load takes as long as the last one.
+// What an order would do. The preview applies the order to a copy of the state, and runs `reconcile` on it until
+// nothing changes. It assumes that nothing fails, and that each load takes as long as the last one.
 
 import Doctor
 public import Base
@@ -58,7 +58,8 @@ public struct Preview: Codable, Hashable, Sendable {
         self.init(in: cluster) { _ in orders.popLast() }
     }
 
-    /// The course of several orders. Whenever nothing changes any more, `orders` gives the next ones, or nil at the end.
+    /// The course of several orders. Whenever nothing changes any more, `orders` gives the next ones, or nil at the
+    /// end.
     public init(in cluster: SchedulerInput, orders: (ReplicatedState) -> [Order]?) {
         var run = DryRun(cluster)
         (lowest, servesNow) = (run.capacity, run.answers)
@@ -71,19 +72,14 @@ public struct Preview: Codable, Hashable, Sendable {
             complete(&run)
         }
         (final, servesAtEnd) = (run.capacity, run.answers)
-        if servesNow, let old = cluster.state.deployment?.endpoint,
-            old != run.state.deployment?.endpoint
-        {
+        if servesNow, let old = cluster.state.deployment?.endpoint, old != run.state.deployment?.endpoint {
             (closedEndpoint, interrupts) = (old, true)
         }
         stuck = run.state.current.filter { run.state.change(of: $0) != nil }.map(\.name)
     }
 
     /// The course of the repair if a node is lost for good. Without a leader, nothing is repaired.
-    init(
-        losing node: NodeID, keepsLeader: Bool, in cluster: SchedulerInput,
-        end: inout ReplicatedState
-    ) {
+    init(losing node: NodeID, keepsLeader: Bool, in cluster: SchedulerInput, end: inout ReplicatedState) {
         var run = DryRun(cluster)
         (lowest, run.lost) = (run.capacity, node)
         if keepsLeader { complete(&run) }
@@ -154,8 +150,7 @@ private struct DryRun {
     /// - Returns: whether an instance of the selected roles was loading or waited for its test.
     mutating func finishLoads(where isSelected: (Role) -> Bool) -> Bool {
         let loading = state.current.filter {
-            isSelected($0.role) && (!$0.hasServed || $0.isPending)
-                && !loaded.contains($0.id)
+            isSelected($0.role) && (!$0.hasServed || $0.isPending) && !loaded.contains($0.id)
         }
         loaded.formUnion(loading.map(\.id))
         return !loading.isEmpty
@@ -208,8 +203,7 @@ private struct DryRun {
     private var serving: [Instance] { state.instances.filter { $0.takesTraffic && answers($0) } }
 
     var answers: Bool {
-        serving.canServe
-            && (state.deployment?.profile.router == nil || serving.contains { $0.role == .router })
+        serving.canServe && (state.deployment?.profile.router == nil || serving.contains { $0.role == .router })
     }
 
     /// Whether only routers on other nodes than the holder of the address serve.

@@ -1,7 +1,8 @@
 // The one place that decides what runs. The leader, the preview of an order and the tests all call `reconcile`.
 //
-// It is an ordered list of rules. Each rule reads the same state and the same observations. The first rule that changes the
-// state wins, because the observations say nothing about the changed state yet. The other rules only tell what they wait for.
+// It is an ordered list of rules. Each rule reads the same state and the same observations. The first rule that changes
+// the state wins, because the observations say nothing about the changed state yet. The other rules only tell what they
+// wait for.
 
 import Profiles
 public import Base
@@ -14,17 +15,14 @@ public struct Reconciler: Sendable {
 
     public init() {}
 
-    public mutating func reconcile(
-        _ state: ReplicatedState, _ seen: Observations, at now: WallTime
-    ) -> Decision {
+    public mutating func reconcile(_ state: ReplicatedState, _ seen: Observations, at now: WallTime) -> Decision {
         var decision = decide(state, seen, at: now)
         guard let pause = state.pause, !seen.isPreview, decision.next == nil else {
             return decision
         }
         // A fixed time keeps the report the same from one decision to the next.
         decision.withheld = stepsAfterResume(state, seen, at: now).map {
-            ClusterEvent(sequence: 0, time: pause.since, content: $0.content, askedBy: nil)
-                .withoutEngineText
+            ClusterEvent(sequence: 0, time: pause.since, content: $0.content, askedBy: nil).withoutEngineText
         }
         return decision
     }
@@ -46,17 +44,11 @@ public struct Reconciler: Sendable {
 
     private typealias Rule = (inout ReplicatedState) -> Void
 
-    private mutating func decide(_ state: ReplicatedState, _ seen: Observations, at now: WallTime)
-        -> Decision
-    {
+    private mutating func decide(_ state: ReplicatedState, _ seen: Observations, at now: WallTime) -> Decision {
         guard let deployment = state.deployment else { return Decision() }
         let situation = Situation(state, deployment, seen, at: now, plans: plans)
-        let (health, taints, plan) = (
-            HealthRules(situation), TaintRules(situation), PlanRules(situation)
-        )
-        let (adoption, rollout, launch) = (
-            AdoptionRules(situation), Rollout(situation), LaunchRules(situation)
-        )
+        let (health, taints, plan) = (HealthRules(situation), TaintRules(situation), PlanRules(situation))
+        let (adoption, rollout, launch) = (AdoptionRules(situation), Rollout(situation), LaunchRules(situation))
         let (rollback, fallback) = (Rollback(situation), FallbackRules(situation))
         func unlessPaused(_ rule: @escaping Rule) -> Rule { state.pause == nil ? rule : { _ in } }
         let rules: [Rule] = [
@@ -145,8 +137,7 @@ final class Situation {
     var isPlanCurrent = false
 
     init(
-        _ state: ReplicatedState, _ deployment: Deployment, _ seen: Observations, at now: WallTime,
-        plans: KnownPlans
+        _ state: ReplicatedState, _ deployment: Deployment, _ seen: Observations, at now: WallTime, plans: KnownPlans
     ) {
         nodes = SchedulerInput(state, seen, at: now)
         (self.deployment, self.plans) = (deployment, plans)
@@ -161,9 +152,7 @@ final class Situation {
 
     func hasCome(_ time: WallTime) -> Bool { hasPassed(time - nodes.now, .zero) }
 
-    func schedule(_ deployment: Deployment, on candidates: [Candidate], keeping holdings: Holdings)
-        -> Plan
-    {
+    func schedule(_ deployment: Deployment, on candidates: [Candidate], keeping holdings: Holdings) -> Plan {
         plans.schedule(deployment, on: candidates, keeping: holdings)
     }
 }

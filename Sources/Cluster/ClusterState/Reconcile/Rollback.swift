@@ -1,4 +1,5 @@
-// The one rule for a rollback. An operator's change is *on trial* until it is good. If it fails before that, `lastGood` returns.
+// The one rule for a rollback. An operator's change is *on trial* until it is good. If it fails before that, `lastGood`
+// returns.
 
 import Base
 import Diagnosis
@@ -30,8 +31,7 @@ struct Rollback: Rules {
 
     private func isRolledOut(_ instance: Instance) -> Bool {
         if instance.stage == .withdrawn { return true }
-        return instance.revision == state.revision
-            && (!instance.isPending || state.record(of: instance.name).isFailing)
+        return instance.revision == state.revision && (!instance.isPending || state.record(of: instance.name).isFailing)
     }
 
     private func isSteady(_ instance: Instance) -> Bool {
@@ -84,8 +84,8 @@ struct Rollback: Rules {
         return isBad ? (record.id, cause.reason) : nil
     }
 
-    /// The finding of the launch gate that has kept the change from starting for too long. A change may wait for its weights
-    /// or its software only while the old groups serve.
+    /// The finding of the launch gate that has kept the change from starting for too long. A change may wait for its
+    /// weights or its software only while the old groups serve.
     private func obstacle(to group: Assignment) -> Evidence? {
         guard let found = seen[group.name].gate.examination,
             let finding = found.obstacles.first(where: { !state.isOfRunningEngine($0) }),
@@ -107,8 +107,7 @@ struct Rollback: Rules {
         }
         guard isBad else { return nil }
         let rank = finding.node.flatMap(group.rank) ?? .master
-        let problem = RankProblem(
-            RankPlace(rank, on: group.nodes[rank.value]), .exited, .launchFailed(finding.text))
+        let problem = RankProblem(RankPlace(rank, on: group.nodes[rank.value]), .exited, .launchFailed(finding.text))
         return (InstanceID(group.name, record.nextGeneration), .rankFailed(problem))
     }
 }
@@ -130,17 +129,16 @@ extension ReplicatedState {
     /// Whether a group has its launch from the change on trial.
     func isOnTrial(_ group: Assignment) -> Bool {
         guard hasTrial, let lastGood else { return false }
-        let goodFallbacks = revisions.filter { $0.isGood && $0.number > lastGood.number }.map(
-            \.deployment)
+        let goodFallbacks = revisions.filter { $0.isGood && $0.number > lastGood.number }.map(\.deployment)
         return !(lastGood.deployment.variants + goodFallbacks).contains { $0.runsTheSame(group) }
     }
 
-    /// Whether the change on trial may have caused the failure of an instance. A changed engine can crash its partners too.
+    /// Whether the change on trial may have caused the failure of an instance. A changed engine can crash its partners
+    /// too.
     func judgesChange(_ failed: Instance) -> Bool {
         guard hasTrial, failed.revision == revision else { return false }
         if isOnTrial(failed.assignment) { return true }
-        return failed.takesTraffic && failed.role.isEngine
-            && workers.contains { isOnTrial($0.assignment) }
+        return failed.takesTraffic && failed.role.isEngine && workers.contains { isOnTrial($0.assignment) }
     }
 
     /// Notes the groups that fail before a change begins.
@@ -170,9 +168,7 @@ extension ReplicatedState {
             }
         }
         for index in revisions.indices where revisions[index].number > good.number {
-            guard
-                revisions[index].number >= bad.number
-                    || revisions[index].deployment == bad.deployment
+            guard revisions[index].number >= bad.number || revisions[index].deployment == bad.deployment
             else { continue }
             revisions[index].isProven = false
         }

@@ -1,5 +1,6 @@
-// The rules for all orders. They take one step at a time from what runs to what is planned: a serving instance retires, its
-// successor is admitted, and the old one is withdrawn and drains. Succession.swift chooses which instance retires next.
+// The rules for all orders. They take one step at a time from what runs to what is planned: a serving instance retires,
+// its successor is admitted, and the old one is withdrawn and drains. Succession.swift chooses which instance retires
+// next.
 
 import Base
 import Doctor
@@ -17,8 +18,7 @@ struct Rollout: Rules {
 
     var changes: [Outdated] {
         supervised.compactMap { instance in
-            let stale =
-                instance.isCurrent && hasStaleWorkers(instance) ? Replacement(.workersChanged) : nil
+            let stale = instance.isCurrent && hasStaleWorkers(instance) ? Replacement(.workersChanged) : nil
             return (state.change(of: instance) ?? stale).map { (instance, $0) }
         }.filter { !waitsForResume($0.replacement) }
     }
@@ -73,8 +73,8 @@ struct Rollout: Rules {
         }
     }
 
-    /// Why an instance that has served is not replaced yet. After a change of the deployment every successor must be able
-    /// to start, because the end of one group can end others. A rank moves only to a node that can run it.
+    /// Why an instance that has served is not replaced yet. After a change of the deployment every successor must be
+    /// able to start, because the end of one group can end others. A rank moves only to a node that can run it.
     func obstacle(toReplacing instance: Instance) -> GroupWait? {
         guard instance.hasServed, state.isWanted,
             !state.record(of: instance.name).isStoppedByOperator,
@@ -92,8 +92,7 @@ struct Rollout: Rules {
         guard let group = state.plan?.group(instance.name), group.role.isEngine else { return nil }
         let newcomers = state.newcomers(to: group)
         // Findings on nodes that already run the group did not prevent it from running.
-        return newcomers.isEmpty
-            ? nil : seen[group.name].gate.obstacle { $0.node.map(newcomers.contains) ?? true }
+        return newcomers.isEmpty ? nil : seen[group.name].gate.obstacle { $0.node.map(newcomers.contains) ?? true }
     }
 
     // MARK: - Handovers
@@ -108,8 +107,7 @@ struct Rollout: Rules {
             }
             situation.decision.held = held
         }
-        guard !changes.isEmpty || state.instances.contains(where: { $0.isRetired || $0.isPending })
-        else { return }
+        guard !changes.isEmpty || state.instances.contains(where: { $0.isRetired || $0.isPending }) else { return }
         for step in [drain, handOver, admit] {
             step(&next)
             guard next == state else { return }
@@ -118,8 +116,8 @@ struct Rollout: Rules {
         for step in Succession(self).next(among: outdated, &held) { next.take(step, stamp) }
     }
 
-    /// A sole group comes first, because the groups whose nodes it borrows then load only once. Routers come last, and the
-    /// holder of the address is the last of them.
+    /// A sole group comes first, because the groups whose nodes it borrows then load only once. Routers come last, and
+    /// the holder of the address is the last of them.
     private func inTurn(_ outdated: [Outdated]) -> [Outdated] {
         func order(_ instance: Instance) -> (Int, Int, GroupName) {
             let count = instance.role.isEngine ? deployment.profile.groups(of: instance.role) : .max
@@ -132,8 +130,7 @@ struct Rollout: Rules {
     private func drain(_ next: inout ReplicatedState) {
         for old in state.instances where old.stage == .withdrawn {
             guard let retirement = old.retirement,
-                retirement.strategy.isAtOnce
-                    || awaitedRouter(of: old) == nil && !hasFormerRouter(old)
+                retirement.strategy.isAtOnce || awaitedRouter(of: old) == nil && !hasFormerRouter(old)
             else { continue }
             next.end(old.id, EndCause(retirement.reason), stamp)
         }
@@ -195,8 +192,8 @@ struct Rollout: Rules {
         return roles.allSatisfy(plan.has)
     }
 
-    /// Gives traffic to the successors that have passed their test. If they cannot pair with the old groups, one of each
-    /// role must be ready, and the old groups lose their traffic in the same step.
+    /// Gives traffic to the successors that have passed their test. If they cannot pair with the old groups, one of
+    /// each role must be ready, and the old groups lose their traffic in the same step.
     private func admit(_ next: inout ReplicatedState) {
         let workers = state.workers
         // While no request is answered, a test could only delay the service.
@@ -214,8 +211,7 @@ struct Rollout: Rules {
         let others = workers.filter { old in !conflicts.contains { $0.id == old.id } }
         guard (ready + others).canServe || !state.isServing else { return }
         for old in conflicts {
-            next.retire(
-                old.id, for: state.change(of: old) ?? Replacement(.deploymentChanged), stamp)
+            next.retire(old.id, for: state.change(of: old) ?? Replacement(.deploymentChanged), stamp)
         }
         for new in ready { next.admit(new.id, stamp) }
         for old in conflicts { next.withdraw(old.id, stamp) }
@@ -227,8 +223,7 @@ struct Rollout: Rules {
 
     /// Whether an instance answers, and all routers send requests to it.
     func isInUse(_ instance: Instance) -> Bool {
-        instance.takesTraffic && seen[instance].verdict.answers == .yes
-            && awaitedRouter(of: instance) == nil
+        instance.takesTraffic && seen[instance].verdict.answers == .yes && awaitedRouter(of: instance) == nil
     }
 
     /// The plan that would follow from a change of the state.
@@ -237,8 +232,7 @@ struct Rollout: Rules {
         change(&after)
         let nodes = SchedulerInput(after, seen, at: stamp.time)
         let candidates = nodes.candidates()
-        return situation.schedule(
-            deployment, on: candidates, keeping: nodes.holdings(on: candidates))
+        return situation.schedule(deployment, on: candidates, keeping: nodes.holdings(on: candidates))
     }
 
     // MARK: - Routers
@@ -257,8 +251,7 @@ struct Rollout: Rules {
         let closed = state.running.filter { !$0.isAdmitted }.map { PlannedWorker($0.assignment) }
         return wanted.contains { !router.workers.contains($0) }
             || router.workers.contains {
-                !wanted.contains($0)
-                    && (closed.contains($0) || !(state.plan?.contains($0.group) ?? false))
+                !wanted.contains($0) && (closed.contains($0) || !(state.plan?.contains($0.group) ?? false))
             }
     }
 
@@ -280,19 +273,17 @@ struct Rollout: Rules {
 
     /// Whether the agent of a router has long been away, and clients have another router.
     private func isAbandoned(_ router: Instance) -> Bool {
-        guard let absence = seen.absences[router.nodes[0]],
-            situation.hasPassed(timing.obstacleLimit, absence.duration)
+        guard let absence = seen.absences[router.nodes[0]], situation.hasPassed(timing.obstacleLimit, absence.duration)
         else { return false }
         return state.current.contains {
-            $0.role == .router && seen.absences[$0.nodes[0]] == nil
-                && seen[$0].verdict.answers == .yes
+            $0.role == .router && seen.absences[$0.nodes[0]] == nil && seen[$0].verdict.answers == .yes
         }
     }
 
-    /// Whether an engine has long served through some router. One that still lacks it cannot reach it, and is not awaited.
+    /// Whether an engine has long served through some router. One that still lacks it cannot reach it, and is not
+    /// awaited.
     private func isReachedElsewhere(_ engine: Instance) -> Bool {
-        guard engine.takesTraffic, let since = engine.servesSince,
-            situation.hasCome(since + timing.obstacleLimit)
+        guard engine.takesTraffic, let since = engine.servesSince, situation.hasCome(since + timing.obstacleLimit)
         else { return false }
         return seen.instances.values.contains {
             if case .listed(let urls) = $0.workers {
@@ -306,8 +297,7 @@ struct Rollout: Rules {
     /// Whether a router that was replaced for its workers has this one. It accepts requests for some seconds more.
     private func hasFormerRouter(_ engine: Instance) -> Bool {
         state.instances.contains {
-            $0.retirement?.reason == .workersChanged
-                && $0.workers.contains(PlannedWorker(engine.assignment))
+            $0.retirement?.reason == .workersChanged && $0.workers.contains(PlannedWorker(engine.assignment))
         }
     }
 }

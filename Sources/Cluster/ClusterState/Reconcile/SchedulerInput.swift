@@ -36,9 +36,7 @@ public struct SchedulerInput: Sendable {
         return members.map { member in
             var known = eligibility(of: member.node)
             let isOpen = [.eligible, .avoided, .recovering].contains(known)
-            if isOpen && reserved.contains(member.node)
-                || known == .eligible && orphaned.contains(member.node)
-            {
+            if isOpen && reserved.contains(member.node) || known == .eligible && orphaned.contains(member.node) {
                 known = .ineligible
             }
             var candidate = member.candidate(assumed[member.node] ?? known)
@@ -65,22 +63,20 @@ public struct SchedulerInput: Sendable {
         state.ranks(of: node).map { state.patience(of: $0.group) }.max() ?? .zero
     }
 
-    /// A rank leaves its node by itself only if the node is absent for long or is a suspect, and only while its group does
-    /// not run. A serious fault of a die also moves a group that serves.
+    /// A rank leaves its node by itself only if the node is absent for long or is a suspect, and only while its group
+    /// does not run. A serious fault of a die also moves a group that serves.
     private func eligibility(of node: NodeID) -> Candidate.Eligibility {
         let ordered = state.eligibility(of: node)
         let isSuspect = state.taints(of: node, at: now).contains(where: \.isAvoided)
         let (absence, isOccupied) = (seen.absences[node], seen.occupied.contains(node))
         guard ordered != .unusable, isSuspect || isOccupied || absence != nil else {
-            return ordered == .eligible && isRecovering(node) && !isPinned(node)
-                ? .recovering : ordered
+            return ordered == .eligible && isRecovering(node) && !isPinned(node) ? .recovering : ordered
         }
         let running = state.instances.filter { $0.isRunning && $0.has(node) }
         let closed = ordered == .eligible ? .ineligible : ordered
         if isPinned(node) { return closed }
         if let absence {
-            let isRecent =
-                absence.duration < state.timing.stableView && !state.ranks(of: node).isEmpty
+            let isRecent = absence.duration < state.timing.stableView && !state.ranks(of: node).isEmpty
             // A router that runs on without its agent must not keep an engine from another node.
             let keeps = running.contains { $0.role != .router || !holdsEngine(node) }
             if isRecent || keeps { return closed }
@@ -102,13 +98,15 @@ public struct SchedulerInput: Sendable {
         return ordered == .eligible && !isOccupied && !isUseless ? .avoided : .draining
     }
 
-    /// A group that no longer fits counts too. Otherwise one plan would take the node from it, and the next would give it back.
+    /// A group that no longer fits counts too. Otherwise one plan would take the node from it, and the next would give
+    /// it back.
     private func holdsEngine(_ node: NodeID) -> Bool {
         guard let plan = state.plan else { return false }
         return plan.wanted.contains { $0.role.isEngine && plan.nodes(of: $0.name).contains(node) }
     }
 
-    /// Whether a node has not stayed long enough since a loss. After a single short loss it keeps the ranks that it has.
+    /// Whether a node has not stayed long enough since a loss. After a single short loss it keeps the ranks that it
+    /// has.
     private func isRecovering(_ node: NodeID) -> Bool {
         for taint in state.taints(of: node, at: now) {
             guard case .losses(let count) = taint.cause, !orphanedNodes.contains(node),
@@ -123,8 +121,8 @@ public struct SchedulerInput: Sendable {
         Set(seen.orphans.filter { $0.id.group.role?.isEngine ?? false }.flatMap(\.holders.values))
     }
 
-    /// The nodes of retired engines that still serve. A removed group counts too, as long as no group that stays in its role
-    /// serves.
+    /// The nodes of retired engines that still serve. A removed group counts too, as long as no group that stays in its
+    /// role serves.
     private var reservedNodes: Set<NodeID> {
         let serving = state.instances.filter { $0.takesTraffic && $0.role.isEngine }
         let needed = serving.filter { engine in
@@ -195,15 +193,12 @@ public struct SchedulerInput: Sendable {
     ) -> [NodeID?] {
         // A role without nodes gets free nodes before a rank that only should move.
         let hasAllRoles = (state.plan?.unplaced ?? []).allSatisfy { missing in
-            !missing.role.isEngine
-                || state.plan?.groups.contains { $0.role == missing.role } ?? false
+            !missing.role.isEngine || state.plan?.groups.contains { $0.role == missing.role } ?? false
         }
         var nodes = planned
         for case (let rank, (let next?, let running)) in zip(planned, instance.nodes).enumerated() {
             let (old, new) = (eligibility[running] ?? .unusable, eligibility[next] ?? .unusable)
-            let leaves =
-                old == .unusable
-                || (old == .draining || old == .avoided) && new != .unusable && hasAllRoles
+            let leaves = old == .unusable || (old == .draining || old == .avoided) && new != .unusable && hasAllRoles
             if !leaves { nodes[rank] = running }
         }
         return nodes
@@ -220,14 +215,12 @@ public struct SchedulerInput: Sendable {
         let absences = held.nodes.compactMap { $0.flatMap { seen.absences[$0] } }
         if absences.contains(where: { !$0.hostAnswers }) { return .waiting }
         guard current.hasServed else { return .loading }
-        return current.revision == state.revision && !isNearRankLimit(current)
-            ? .serving : .outdated
+        return current.revision == state.revision && !isNearRankLimit(current) ? .serving : .outdated
     }
 
     /// Whether a prefill instance must end if a decode group loads again.
     private func isNearRankLimit(_ prefill: Instance) -> Bool {
-        guard prefill.pairing.decodeRanks > 0, let decode = state.latest(of: Role.decode.group(0))
-        else {
+        guard prefill.pairing.decodeRanks > 0, let decode = state.latest(of: Role.decode.group(0)) else {
             return false
         }
         return state.rankLimit(of: prefill, meeting: [decode]) != nil
@@ -240,8 +233,7 @@ public struct SchedulerInput: Sendable {
         guard let plan = state.plan, let unplaced = plan.unplaced(group) else { return nil }
         if let borrower = state.borrower(from: group) { return .lent(to: borrower) }
         let idle = members.map(\.node).filter { node in
-            eligibility(of: node) != .eligible
-                && !plan.groups.contains { $0.role.isEngine && $0.rank(of: node) != nil }
+            eligibility(of: node) != .eligible && !plan.groups.contains { $0.role.isEngine && $0.rank(of: node) != nil }
         }
         return .unplaced(unplaced.reason, idle.map { RejectedSpare($0, reasonAgainst($0)) })
     }

@@ -1,6 +1,6 @@
-// Which serving instance retires next, and whether it keeps its traffic until its successor serves. The preferred ways are,
-// in this order: free nodes for the successor; a pause, if the role has other groups; nodes that are borrowed from another
-// role; an interruption of the service.
+// Which serving instance retires next, and whether it keeps its traffic until its successor serves. The preferred ways
+// are, in this order: free nodes for the successor; a pause, if the role has other groups; nodes that are borrowed from
+// another role; an interruption of the service.
 
 import Base
 import Doctor
@@ -16,9 +16,7 @@ struct Retirement: Equatable {
     let keepsTraffic: Bool
 
     init(_ outdated: Rollout.Outdated, keepsTraffic: Bool) {
-        (id, replacement, self.keepsTraffic) = (
-            outdated.instance.id, outdated.replacement, keepsTraffic
-        )
+        (id, replacement, self.keepsTraffic) = (outdated.instance.id, outdated.replacement, keepsTraffic)
     }
 }
 
@@ -72,9 +70,7 @@ struct Succession: Rules {
                 let staying = state.groups.map(\.name).filter {
                     $0.role == old.role && state.isWanted($0)
                 }
-                let isLast =
-                    !staying.contains { state.current(of: $0)?.takesTraffic ?? false }
-                    && !isInTheWay(old)
+                let isLast = !staying.contains { state.current(of: $0)?.takesTraffic ?? false } && !isInTheWay(old)
                 held[old.name] =
                     rollout.obstacle(toReplacing: old)
                     ?? (isLast ? staying.first.map { .service(of: $0) } : nil)
@@ -107,16 +103,13 @@ struct Succession: Rules {
         if changesLayout || engines.contains(where: { restartsAll($0.instance) }) {
             return interruption(changesLayout ? open : engines, &held)
         }
-        let first = firstOfNewRevision(
-            among: engines.filter { state.isObsolete($0.instance) }, &held)
+        let first = firstOfNewRevision(among: engines.filter { state.isObsolete($0.instance) }, &held)
         guard first.isEmpty else { return first }
         // One engine group and one router change at a time.
         var earlier: [Bool: GroupName] = [:]
         for next in open where held[next.instance.name] == nil {
             let (name, isRouter) = (next.instance.name, next.instance.role == .router)
-            if let wait = earlier[isRouter].map(GroupWait.turn) ?? turn(of: next),
-                !isInTheWay(next.instance)
-            {
+            if let wait = earlier[isRouter].map(GroupWait.turn) ?? turn(of: next), !isInTheWay(next.instance) {
                 held[name] = wait
             } else if case let step = replace(next, among: engines, &held), !step.isEmpty {
                 return step
@@ -150,12 +143,11 @@ struct Succession: Rules {
 
     // MARK: - Turns
 
-    /// What an instance waits for before it retires. For a new revision, the other groups must serve. Otherwise only those
-    /// must that are down for an order.
+    /// What an instance waits for before it retires. For a new revision, the other groups must serve. Otherwise only
+    /// those must that are down for an order.
     private func turn(of next: Outdated) -> GroupWait? {
         // An engine may wait for a router that lacks it, so that router must not wait for the engine.
-        let isRollout =
-            next.replacement.reason == .deploymentChanged && !rollout.hasStaleWorkers(next.instance)
+        let isRollout = next.replacement.reason == .deploymentChanged && !rollout.hasStaleWorkers(next.instance)
         let awaited = awaitedRoles(of: next, isRollout: isRollout)
         for other in state.plan?.groups ?? []
         where other.name != next.instance.name && awaited.contains(other.role)
@@ -175,9 +167,7 @@ struct Succession: Rules {
 
     /// Whether a group fails for reasons of its own, while another one serves its role. No change waits for it.
     private func isLeftBehind(_ group: Assignment) -> Bool {
-        let isBlocked =
-            seen[group.name].gate.examination?.hasBlocked(group.nodes, for: timing.obstacleLimit)
-            ?? false
+        let isBlocked = seen[group.name].gate.examination?.hasBlocked(group.nodes, for: timing.obstacleLimit) ?? false
         let isFailing = state.record(of: group.name).isFailing || hasUnfitNode(group) || isBlocked
         return isFailing && hasHealthyPeer(group.name)
     }
@@ -193,9 +183,7 @@ struct Succession: Rules {
 
     /// Whether the requests of a group are passing from one instance to the next.
     private func isChanging(_ group: GroupName) -> Bool {
-        if let new = state.current(of: group), new.takesTraffic,
-            rollout.awaitedRouter(of: new) != nil
-        {
+        if let new = state.current(of: group), new.takesTraffic, rollout.awaitedRouter(of: new) != nil {
             return true
         }
         return state.servingPredecessor(of: group) != nil && !state.record(of: group).isGivenUp
@@ -206,9 +194,7 @@ struct Succession: Rules {
         let record = state.record(of: group)
         guard !record.isGivenUp, record.series.failedStarts < 2 else { return false }
         // A router needs no test request, so it is admitted while it starts.
-        let isDown =
-            group.role == .router
-            ? !(state.current(of: group)?.hasServed ?? false) : record.needsTest
+        let isDown = group.role == .router ? !(state.current(of: group)?.hasServed ?? false) : record.needsTest
         return isDown && state.restartHistory.sinceServed(group).first?.kind != .nodeLost
     }
 
@@ -216,8 +202,7 @@ struct Succession: Rules {
     private func hasJustRecovered(_ instance: Instance) -> Bool {
         guard instance.revision == state.revision, let since = instance.servesSince,
             since <= stamp.time,
-            state.restartHistory.record(of: instance.name, launched: instance.generation)?.kind
-                == .failure
+            state.restartHistory.record(of: instance.name, launched: instance.generation)?.kind == .failure
         else { return false }
         return !situation.hasPassed(
             timing.returnHold, max(stamp.time - since, seen[instance].verdict.steadyFor ?? .zero))
@@ -230,9 +215,7 @@ struct Succession: Rules {
         case needsSpare, interruption
     }
 
-    private func replace(_ next: Outdated, among engines: [Outdated], _ held: inout Held)
-        -> [Retirement]
-    {
+    private func replace(_ next: Outdated, among engines: [Outdated], _ held: inout Held) -> [Retirement] {
         switch next.instance.role == .router ? way(toReplaceRouter: next) : way(toReplace: next) {
         case .step(let step): return step
         case .needsSpare:
@@ -264,12 +247,9 @@ struct Succession: Rules {
 
     private func way(toReplace next: Outdated) -> Way {
         let old = next.instance
-        let (beside, pause) = (
-            [Retirement(next, keepsTraffic: true)], [Retirement(next, keepsTraffic: false)]
-        )
+        let (beside, pause) = ([Retirement(next, keepsTraffic: true)], [Retirement(next, keepsTraffic: false)])
         // Without a router, clients would not find a successor at another address.
-        let lenders =
-            state.plan?.has(.router) ?? false && !isInTheWay(old) ? lenders(for: beside) : nil
+        let lenders = state.plan?.has(.router) ?? false && !isInTheWay(old) ? lenders(for: beside) : nil
         if lenders != nil, let first = prefillStep(before: beside, of: old) { return first }
         if lenders == [] { return .step(beside) }
         if hasPeer(old) { return .step(pause) }
@@ -284,13 +264,12 @@ struct Succession: Rules {
         }
     }
 
-    /// A decode successor needs a prefill group that can still meet its ranks. If there is none, and no room to load one at
-    /// the same time, one prefill group is replaced first.
+    /// A decode successor needs a prefill group that can still meet its ranks. If there is none, and no room to load
+    /// one at the same time, one prefill group is replaced first.
     private func prefillStep(before step: [Retirement], of decode: Instance) -> Way? {
         let prefills = state.current.filter { $0.takesTraffic && $0.role == .prefill }
         let limits = prefills.compactMap { state.rankLimit(of: $0, meeting: [decode]) }
-        guard decode.role == .decode, let first = prefills.first, limits.count == prefills.count
-        else { return nil }
+        guard decode.role == .decode, let first = prefills.first, limits.count == prefills.count else { return nil }
         let outdated = (first, Replacement(limits[0], step[0].replacement.strategy))
         let beside = [Retirement(outdated, keepsTraffic: true)]
         guard lenders(for: step + beside) == nil else { return nil }
@@ -300,7 +279,8 @@ struct Succession: Rules {
         return step[0].replacement.strategy.mayInterrupt ? nil : .interruption
     }
 
-    /// Whether another decode successor would end the last prefill group, because that has met the ranks of a failed one.
+    /// Whether another decode successor would end the last prefill group, because that has met the ranks of a failed
+    /// one.
     func lacksConsent(toRetry decode: Instance) -> Bool {
         let prefills = state.current.filter {
             $0.takesTraffic && $0.role == .prefill && state.plan?.group($0.name) != nil
@@ -314,8 +294,7 @@ struct Succession: Rules {
     }
 
     /// One group of each role starts beside the obsolete ones. The others keep their traffic until these take it.
-    private func firstOfNewRevision(among obsolete: [Outdated], _ held: inout Held) -> [Retirement]
-    {
+    private func firstOfNewRevision(among obsolete: [Outdated], _ held: inout Held) -> [Retirement] {
         guard !obsolete.isEmpty else { return [] }
         let new = (state.plan?.groups ?? []).filter {
             $0.role.isEngine && state.isWanted($0.name) && !isLeftBehind($0)
@@ -335,8 +314,8 @@ struct Succession: Rules {
         return []
     }
 
-    /// The groups that give up their nodes if these instances keep theirs. Nil if a successor does not fit, or if a role
-    /// would have nothing that serves.
+    /// The groups that give up their nodes if these instances keep theirs. Nil if a successor does not fit, or if a
+    /// role would have nothing that serves.
     private func lenders(for step: [Retirement]) -> [GroupName]? {
         let plan = plan(after: step)
         guard step.allSatisfy({ plan.group($0.id.group) != nil }) else { return nil }
@@ -358,15 +337,13 @@ struct Succession: Rules {
         rollout.plan { after in for retirement in step { after.take(retirement, stamp) } }
     }
 
-    /// These instances retire before their successors serve, if their orders allow that. Those without an order follow the
-    /// others.
+    /// These instances retire before their successors serve, if their orders allow that. Those without an order follow
+    /// the others.
     private func interruption(_ outdated: [Outdated], _ held: inout Held) -> [Retirement] {
         let ordered = outdated.filter {
             !$0.instance.pairing.isAtRankLimit && $0.replacement.reason != .planChanged
         }
-        let isAllowed =
-            !state.isServing || ordered.isEmpty
-            || ordered.contains { $0.replacement.strategy.mayInterrupt }
+        let isAllowed = !state.isServing || ordered.isEmpty || ordered.contains { $0.replacement.strategy.mayInterrupt }
         guard isAllowed else {
             for (old, _) in outdated { held[old.name] = .interruption }
             return []
@@ -395,17 +372,16 @@ struct Succession: Rules {
 
     /// Whether a group makes its first attempt beside those that serve. If it fails, no request has been lost for it.
     private func loadsOnFreeNodes(_ group: Assignment) -> Bool {
-        guard group.role.isEngine, state.isWanted(group.name), !hasFailedOrIsBlocked(group)
-        else { return false }
+        guard group.role.isEngine, state.isWanted(group.name), !hasFailedOrIsBlocked(group) else { return false }
         guard let new = state.current(of: group.name) else {
-            return !state.occupants(of: group).contains(where: \.takesTraffic)
-                && state.awaitedStore(of: group) == nil
+            return !state.occupants(of: group).contains(where: \.takesTraffic) && state.awaitedStore(of: group) == nil
         }
         // Without a partner it has no test.
         return new.isPending && (!new.hasServed || !new.hasPassed && seen[new].verdict.isTested)
     }
 
-    /// The retirement that lets one group of a change load on spares. Nil if none fits there, or if one has had its turn.
+    /// The retirement that lets one group of a change load on spares. Nil if none fits there, or if one has had its
+    /// turn.
     private var firstLoadOnSpares: [Retirement]? {
         guard state.hasTrial, !state.workers.contains(where: \.isRetired),
             !state.current.contains(where: {
@@ -413,11 +389,9 @@ struct Succession: Rules {
             })
         else { return nil }
         // Prefill comes first, because a decode successor counts towards the limit of MemFabric.
-        return rollout.changes.reversed()
-            .filter {
-                $0.instance.role.isEngine && $0.instance.takesTraffic
-                    && $0.replacement.reason == .deploymentChanged
-            }
-            .map { [Retirement($0, keepsTraffic: true)] }.first { lenders(for: $0) == [] }
+        return rollout.changes.reversed().filter {
+            $0.instance.role.isEngine && $0.instance.takesTraffic && $0.replacement.reason == .deploymentChanged
+        }
+        .map { [Retirement($0, keepsTraffic: true)] }.first { lenders(for: $0) == [] }
     }
 }

@@ -1,5 +1,5 @@
-// The taints that follow from the checks of the doctor and from processes that do not end, and the end of all taints. Failures and lost nodes set theirs when they end
-// an instance.
+// The taints that follow from the checks of the doctor and from processes that do not end, and the end of all taints.
+// Failures and lost nodes set theirs when they end an instance.
 
 import Profiles
 import Base
@@ -28,8 +28,7 @@ struct TaintRules: Rules {
         for (left, time) in seen.lingering.sorted(by: {
             ($0.key.node, $0.key.shard) < ($1.key.node, $1.key.shard)
         }) {
-            guard next.stuckShard(on: left.node) == nil, situation.hasPassed(timing.exitLimit, time)
-            else { continue }
+            guard next.stuckShard(on: left.node) == nil, situation.hasPassed(timing.exitLimit, time) else { continue }
             let evidence = "the processes of \(left.shard) do not end"
             next.taint(
                 left.node, .gate(of: left.shard.group, evidence: evidence, .error), at: stamp.time,
@@ -79,7 +78,8 @@ struct TaintRules: Rules {
         }
     }
 
-    /// A fault that may heal counts as serious after this time. The vendor waits a minute, and the node needs up to two more to tell.
+    /// A fault that may heal counts as serious after this time. The vendor waits a minute, and the node needs up to two
+    /// more to tell.
     private static let healingTime = Duration.seconds(180)
 
     func followInventories(_ next: inout ReplicatedState) {
@@ -88,8 +88,7 @@ struct TaintRules: Rules {
             var found = seen
             if found?.level == .passingFault, let old,
                 [.passingFault, .fault].contains(old.nodeFinding?.level),
-                old.effect == .noExecute
-                    || situation.hasPassed(Self.healingTime, stamp.time - old.since)
+                old.effect == .noExecute || situation.hasPassed(Self.healingTime, stamp.time - old.since)
             {
                 found?.level = .fault
             }
@@ -108,16 +107,15 @@ struct TaintRules: Rules {
             }
         }
         for record in state.groups {
-            guard let errors = seen[record.name].errorsWhileServing, errors != record.harmlessErrors
-            else { continue }
+            guard let errors = seen[record.name].errorsWhileServing, errors != record.harmlessErrors else { continue }
             next.update(record.name) { $0.harmlessErrors = errors }
         }
     }
 
-    /// A finding between nodes does not show which one is wrong. While it lasts, it counts like failed starts on all of them.
+    /// A finding between nodes does not show which one is wrong. While it lasts, it counts like failed starts on all of
+    /// them.
     private func suspectAll(
-        _ nodes: [NodeID], of group: Assignment, _ found: Gate.Examination,
-        _ next: inout ReplicatedState
+        _ nodes: [NodeID], of group: Assignment, _ found: Gate.Examination, _ next: inout ReplicatedState
     ) {
         let interval = timing.obstacleLimit / 2
         let last = state.record(of: group.name).series.failures.last?.time
@@ -150,9 +148,7 @@ struct TaintRules: Rules {
 
     /// A group that has left a node does not examine it again. So the examination for another engine counts for it too,
     /// unless the finding was between the nodes of that group.
-    private func removeTaint(
-        _ node: NodeID, examinedFor group: Assignment, _ next: inout ReplicatedState
-    ) {
+    private func removeTaint(_ node: NodeID, examinedFor group: Assignment, _ next: inout ReplicatedState) {
         func isRefuted(_ taint: Taint) -> Bool {
             guard taint.node == node, taint.isSuspicion, taint.stuckShard == nil,
                 case .gate(let other, _, let result) = taint.cause
@@ -160,8 +156,7 @@ struct TaintRules: Rules {
                 return false
             }
             return other == group.name
-                || result == .error && group.role.isEngine
-                    && state.plan?.group(other)?.rank(of: node) == nil
+                || result == .error && group.role.isEngine && state.plan?.group(other)?.rank(of: node) == nil
         }
         if next.taints.contains(where: isRefuted) { next.taints.removeAll(where: isRefuted) }
     }

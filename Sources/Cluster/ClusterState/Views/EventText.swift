@@ -11,11 +11,17 @@ extension ClusterEvent {
         case .deployed(let revision, let profile, let atOnce):
             "deployment \(profile), revision \(revision)" + (atOnce ? ", all groups at once" : "")
         case .fellBack(let revision, let profile, let wanted):
-            "fallback \(profile), revision \(revision), because revision \(wanted) does not fit or keeps failing on the usable nodes"
+            """
+            fallback \(profile), revision \(revision), \
+            because revision \(wanted) does not fit or keeps failing on the usable nodes
+            """
         case .retried(let revision, let profile, let wanted):
             "deployment \(profile), revision \(revision): revision \(wanted) returns, and its fallback ends"
         case .undone(let revision, let proven, let id, let reason):
-            "revision \(revision) is rolled back, and the deployment of revision \(proven) is in force again: \(id.group) failed: \(reason.text)"
+            """
+            revision \(revision) is rolled back, and the deployment of revision \(proven) is in force again: \
+            \(id.group) failed: \(reason.text)
+            """
         case .retired(_, let reason): reason.text
         case .admitted(let id): "\(id.group) gets requests"
         case .ejected(let id, let finding): "\(id.group) gets no requests: \(finding.text)"
@@ -32,8 +38,7 @@ extension ClusterEvent {
                 ? "launched again by order of the operator"
                 : "launched again. The last end: \(lastEnd.text)"
         case .adopted(_, _, let runs):
-            (runs ? "runs already: taken over" : "it is ended")
-                + ", as its launch was lost when nodes lost their state"
+            (runs ? "runs already: taken over" : "it is ended") + ", as its launch was lost when nodes lost their state"
         case .ended(_, _, let cause): cause.summary
         case .gaveUp(_, let cause, let rule): "\(rule.text): \(cause.summary)"
         case .diagnosed(_, _, let diagnosis):
@@ -49,8 +54,7 @@ extension ClusterEvent {
         case .restarted(let group): "the operator restarted \(group)"
         case .elected(let node, let term, let unasked):
             "\(node) leads in term \(term)"
-                + (unasked.isEmpty
-                    ? "" : "; it could not ask \(unasked.names) for an earlier state")
+                + (unasked.isEmpty ? "" : "; it could not ask \(unasked.names) for an earlier state")
         case .joined(let nodes): "in contact with \(nodes.agents)"
         case .lost(let nodes): "no contact with \(nodes.agents)"
         case .cordoned(let node, nil): "the operator uncordons \(node)"
@@ -83,11 +87,9 @@ extension ClusterEvent {
         case .reduced(let cause, let capacity):
             "the service is reduced\(cause.clause): \(capacity.text)"
         case .serving(let outage):
-            "requests are answered"
-                + (outage.map { ", after \(shortDuration($0)) without service" } ?? "")
+            "requests are answered" + (outage.map { ", after \(shortDuration($0)) without service" } ?? "")
         case .restored(let reduction):
-            "all wanted groups serve"
-                + (reduction.map { ", after \(shortDuration($0)) with less" } ?? "")
+            "all wanted groups serve" + (reduction.map { ", after \(shortDuration($0)) with less" } ?? "")
         }
     }
 
@@ -107,8 +109,7 @@ extension Service.Cause? {
 
 extension ClusterEvent.GroupNodes {
     fileprivate var text: String {
-        nodes.isEmpty
-            ? "\(group) does not fit" : "\(group) on \(nodes.map(\.name).joined(separator: "+"))"
+        nodes.isEmpty ? "\(group) does not fit" : "\(group) on \(nodes.map(\.name).joined(separator: "+"))"
     }
 }
 
@@ -131,8 +132,7 @@ extension RestartRecord {
         let causes: [EndCause.Kind: String] = [
             .nodeLost: "lost node", .planChanged: "changed plan", .byOperator: "order",
         ]
-        return "restart of generation \(ended) (\(causes[kind] ?? kind.rawValue))"
-            + (times.isEmpty ? "" : ": \(times)")
+        return "restart of generation \(ended) (\(causes[kind] ?? kind.rawValue))" + (times.isEmpty ? "" : ": \(times)")
     }
 }
 

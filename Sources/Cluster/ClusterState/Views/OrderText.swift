@@ -77,7 +77,10 @@ extension OrderRefusal {
         case .redundant: "the state is already as the order says"
         case .unknownGroup(let group): "the plan has no group \(group) any more"
         case .unknownRole(let role, let known):
-            "the deployment has no \(role.rawValue) groups; its roles are: \(known.map(\.rawValue).joined(separator: ", "))"
+            """
+            the deployment has no \(role.rawValue) groups; \
+            its roles are: \(known.map(\.rawValue).joined(separator: ", "))
+            """
         case .fallbackRuns(let wanted):
             "a fallback runs in place of revision \(wanted), and is not scaled. Put the numbers under `groups` in "
                 + "your file, and apply it"

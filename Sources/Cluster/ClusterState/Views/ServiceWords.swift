@@ -20,8 +20,7 @@ extension [RoleCapacity] {
     /// The roles in which no group serves. Without engines, a router cannot serve either, so it is left out then.
     public var outageText: String {
         let roles = filter { $0.serving == 0 && $0.role.isEngine }.map(\.role.rawValue)
-        return roles.isEmpty
-            ? "no router answers" : "no \(roles.joined(separator: " or ")) group answers"
+        return roles.isEmpty ? "no router answers" : "no \(roles.joined(separator: " or ")) group answers"
     }
 
     /// For example `3 of 4 prefill groups`. If no engine group is missing, all roles of engines are named.

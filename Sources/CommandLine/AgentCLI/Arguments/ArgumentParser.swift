@@ -70,8 +70,7 @@ struct ArgumentParser: Sendable {
             return (found, arguments.dropFirst(2))
         }
         if words.isEmpty, let option = arguments.first {
-            throw CommandFailure(
-                mistake: "\(option) must come after the command: glm-agent COMMAND [OPTION…]")
+            throw CommandFailure(mistake: "\(option) must come after the command: glm-agent COMMAND [OPTION…]")
         }
         let name = words.first ?? defaultCommand
         guard let found = command(named: name) else { throw unknownCommand(name) }
@@ -84,8 +83,7 @@ struct ArgumentParser: Sendable {
 
     func unknownCommand(_ name: String) -> CommandFailure {
         let known = visible.map(\.name)
-        return CommandFailure(
-            mistake: "there is no command \"\(name)\"" + suggestion(for: name, in: known))
+        return CommandFailure(mistake: "there is no command \"\(name)\"" + suggestion(for: name, in: known))
     }
 }
 
@@ -142,8 +140,7 @@ extension ParsedArguments {
         }
         for (spec, value) in zip(specs, positionals) {
             guard case .words(let words) = spec.completion, !words.contains(value) else { continue }
-            throw mistake(
-                "\(spec.name) cannot be \"\(value)\"" + suggestion(for: value, in: words))
+            throw mistake("\(spec.name) cannot be \"\(value)\"" + suggestion(for: value, in: words))
         }
     }
 

@@ -14,8 +14,7 @@ struct OptionSpec: Hashable, Sendable {
     let summary: String
 
     init(
-        _ name: String, short: Character? = nil, value: String? = nil,
-        completion: Completion = .none, _ summary: String
+        _ name: String, short: Character? = nil, value: String? = nil, completion: Completion = .none, _ summary: String
     ) {
         self.name = name
         self.short = short

@@ -43,9 +43,7 @@ extension ArgumentParser {
     }
 
     private func options(completedBy completion: Completion) -> [String] {
-        let names = visible.flatMap(\.options)
-            .filter { $0.completion == completion }
-            .map { "--\($0.name)" }
+        let names = visible.flatMap(\.options).filter { $0.completion == completion }.map { "--\($0.name)" }
         return Set(names).sorted()
     }
 
@@ -99,9 +97,7 @@ extension ArgumentParser {
         for command in visible {
             let words = command.words
             let seen = words.map { "__fish_seen_subcommand_from \($0)" }.joined(separator: "; and ")
-            let isOffered =
-                words.count == 1
-                ? "__fish_use_subcommand" : "__fish_seen_subcommand_from \(words[0])"
+            let isOffered = words.count == 1 ? "__fish_use_subcommand" : "__fish_seen_subcommand_from \(words[0])"
             script +=
                 "complete -c glm-agent -n '\(isOffered)' -a \(words[words.count - 1]) "
                 + "-d '\(command.summary.quotedForFish)'\n"
@@ -114,8 +110,7 @@ extension ArgumentParser {
                     + "-d '\(option.summary.quotedForFish)'\n"
             }
             for completion in command.positionals.map(\.completion) where completion != .none {
-                let offered = self.words(for: completion).joined(separator: " ")
-                    .replacing("$(", with: "(")
+                let offered = self.words(for: completion).joined(separator: " ").replacing("$(", with: "(")
                 let what = offered.isEmpty ? "-F" : "-a '\(offered)'"
                 script += "complete -c glm-agent -n '\(seen)' \(what)\n"
             }

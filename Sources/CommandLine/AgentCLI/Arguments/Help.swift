@@ -43,8 +43,7 @@ extension ArgumentParser {
     private func section(_ title: String, _ rows: [(String, String)]) -> String {
         guard !rows.isEmpty else { return "" }
         let width = rows.map(\.0.count).max() ?? 0
-        return "\n\(title):\n"
-            + rows.map { "  \($0.0.padded(to: width))  \($0.1)\n" }.joined()
+        return "\n\(title):\n" + rows.map { "  \($0.0.padded(to: width))  \($0.1)\n" }.joined()
     }
 }
 
@@ -60,8 +59,7 @@ extension String {
                 lines.append(String(line))
             }
         }
-        return lines.flatMap { $0.wrapped(to: width, under: $0.hasPrefix(" ") ? nil : 0) }
-            .joined(separator: "\n")
+        return lines.flatMap { $0.wrapped(to: width, under: $0.hasPrefix(" ") ? nil : 0) }.joined(separator: "\n")
     }
 
     /// Appends spaces up to that number of characters.

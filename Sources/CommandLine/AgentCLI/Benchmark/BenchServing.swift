@@ -22,8 +22,7 @@ struct BenchServing {
 
     /// The version of SGLang on this node; nil if the engines' Python has none.
     static func installedVersion(for profile: Profile, in container: Container?) throws -> String? {
-        let found = try findSGLang(
-            for: profile, in: container, environment: environment(for: profile))
+        let found = try findSGLang(for: profile, in: container, environment: environment(for: profile))
         return try? found.get()
     }
 
@@ -40,8 +39,7 @@ struct BenchServing {
             throw CommandFailure("sglang.bench_serving cannot be started: \(error)")
         }
         guard exit == .exited(code: 0) else {
-            throw CommandFailure(
-                "sglang.bench_serving \(exit)", whatToDo: "Its output above says why.")
+            throw CommandFailure("sglang.bench_serving \(exit)", whatToDo: "Its output above says why.")
         }
         return try BenchmarkMetrics(resultFile: (try? Files.text(resultFile)) ?? "")
     }
@@ -49,8 +47,7 @@ struct BenchServing {
     private func wait(keepsOutput: Bool) throws(UVError) -> ChildExit {
         let loop = try Loop()
         defer { loop.close() }
-        let command = SourcedCommand(
-            argv, source: profile.source, searchPaths: profile.searchPaths, in: container)
+        let command = SourcedCommand(argv, source: profile.source, searchPaths: profile.searchPaths, in: container)
         let output = keepsOutput ? STDERR_FILENO : STDOUT_FILENO
         var environment = Self.environment(for: profile)
         if let key { environment[Self.keyVariable] = key }

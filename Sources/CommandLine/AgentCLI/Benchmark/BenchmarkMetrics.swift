@@ -34,8 +34,7 @@ struct BenchmarkMetrics: Hashable, Sendable {
             let completed = json.integer("completed"), let duration = json.number("duration")
         else {
             throw CommandFailure(
-                "sglang.bench_serving wrote no result that can be read",
-                whatToDo: "Its output above says why.")
+                "sglang.bench_serving wrote no result that can be read", whatToDo: "Its output above says why.")
         }
         self.completed = completed
         durationSeconds = duration

@@ -22,9 +22,7 @@ enum BenchmarkOutcome: Hashable, Sendable {
             self = .notJudged("\(why); target (\(shortNumber(target)) ms) not judged")
             return
         }
-        self =
-            mean <= target
-            ? .met(measured: mean, target: target) : .missed(measured: mean, target: target)
+        self = mean <= target ? .met(measured: mean, target: target) : .missed(measured: mean, target: target)
     }
 
     var word: String {
@@ -38,8 +36,7 @@ enum BenchmarkOutcome: Hashable, Sendable {
     var sentence: String {
         switch self {
         case .met(let measured, let target), .missed(let measured, let target):
-            "target \(word): mean TPOT \(decimal(measured, digits: 2)) ms, published "
-                + "\(shortNumber(target)) ms"
+            "target \(word): mean TPOT \(decimal(measured, digits: 2)) ms, published " + "\(shortNumber(target)) ms"
         case .notJudged(let reason): reason
         }
     }

@@ -23,8 +23,7 @@ struct BenchmarkReport {
     /// The target is not judged if requests failed, as the other requests had less competition.
     var outcome: BenchmarkOutcome {
         let incomplete = failed == 0 ? nil : "\(failed) of \(sent) requests failed"
-        return BenchmarkOutcome(
-            metrics.perOutputToken, of: target.profile, refusal: refusal ?? incomplete)
+        return BenchmarkOutcome(metrics.perOutputToken, of: target.profile, refusal: refusal ?? incomplete)
     }
 
     private struct Head: Encodable {
@@ -40,9 +39,7 @@ struct BenchmarkReport {
     }
 
     var document: JSONValue {
-        let head = Head(
-            ok: isRight, service: "http://\(target.service)",
-            engine: target.engineName, client: client)
+        let head = Head(ok: isRight, service: "http://\(target.service)", engine: target.engineName, client: client)
         let results = Results(
             failed: failed,
             metrics: metrics.document, targetTpotMs: target.profile.published?.targetMilliseconds,

@@ -48,8 +48,7 @@ struct BenchmarkRun {
     /// - Throws: why there is no result.
     func report() throws -> BenchmarkReport {
         if profile.name != target.deployed.name {
-            console.complain(
-                "\(target.deployed.name) runs; load and target are those of \(profile.name)")
+            console.complain("\(target.deployed.name) runs; load and target are those of \(profile.name)")
         }
         let version = try installedVersion()
         let directory = try makeTemporaryDirectory("glm-bench")
@@ -69,13 +68,11 @@ struct BenchmarkRun {
         if key != nil { container?.options.append("--env=\(BenchServing.keyVariable)") }
         container?.shareExisting([target.modelPath] + command.argv.dropFirst())
         let serving = BenchServing(
-            argv: command.argv, profile: target.deployed, resultFile: file, container: container,
-            key: key)
+            argv: command.argv, profile: target.deployed, resultFile: file, container: container, key: key)
         let metrics = try serving.run(keepsOutput: invocation.isJSON)
         return BenchmarkReport(
             target: target, client: "\(interpreted.benchmark?.command.last ?? "SGLang") \(version)",
             command: command, requestCount: repaired.requestCount, metrics: metrics,
-            refusal: target.engine == .rehearsal
-                ? "rehearsal: figures say nothing about NPUs" : options.refusal)
+            refusal: target.engine == .rehearsal ? "rehearsal: figures say nothing about NPUs" : options.refusal)
     }
 }

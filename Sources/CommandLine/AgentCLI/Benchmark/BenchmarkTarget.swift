@@ -41,9 +41,7 @@ struct BenchmarkTarget {
         deployed = running
         profile = named ?? running
         modelPath = deployment.modelPath
-        guard let group = plan?.servingGroup,
-            let endpoint = Endpoint(url: group.url, scheme: "http")
-        else {
+        guard let group = plan?.servingGroup, let endpoint = Endpoint(url: group.url, scheme: "http") else {
             throw CommandFailure(
                 "nothing serves: there is no plan yet",
                 whatToDo: "`glm-agent status` shows what it waits for.", exitCode: .notReady)
@@ -63,8 +61,7 @@ struct BenchmarkTarget {
         }
         let rank = plan?.servingGroup?.ranks.first
         let isElsewhere = rank?.node != status.node
-        guard isElsewhere, service.host.hasPrefix("127."), rank?.address != service.host
-        else { return }
+        guard isElsewhere, service.host.hasPrefix("127."), rank?.address != service.host else { return }
         throw CommandFailure(
             "the router listens on \(service.host) of \(rank?.node ?? "its node") alone",
             whatToDo: "Run the benchmark there, or let the router listen elsewhere: "

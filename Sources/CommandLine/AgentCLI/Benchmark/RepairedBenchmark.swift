@@ -90,8 +90,7 @@ struct RepairedBenchmark {
         profile.benchmark?.arguments = arguments
         repairs.append(
             Deviation(
-                place: .init(nil, .argument, flag), published: published ?? Deviation.absent,
-                ours: value, why: why))
+                place: .init(nil, .argument, flag), published: published ?? Deviation.absent, ours: value, why: why))
     }
 
     private mutating func limit(to requests: Int) {

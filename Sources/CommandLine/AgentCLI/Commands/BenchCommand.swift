@@ -28,8 +28,7 @@ extension CommandSpec {
 
 func benchmark(_ invocation: Invocation) throws -> ExitCode {
     let options = BenchmarkOptions(
-        requests: try invocation.number(.requests, in: 1...1_000_000),
-        dataset: invocation.arguments[.dataset])
+        requests: try invocation.number(.requests, in: 1...1_000_000), dataset: invocation.arguments[.dataset])
     let named = try invocation.namedProfile()
     let isDry = invocation.arguments.has(.dryRun)
     let target =

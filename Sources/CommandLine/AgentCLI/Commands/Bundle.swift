@@ -25,9 +25,7 @@ struct Bundle {
 
     /// Adds what the cluster knows about these groups, their nodes and the named nodes. `onProgress` gets the steps of
     /// the doctor, which takes some seconds.
-    mutating func collect(
-        groups: [String], nodes named: [String] = [], onProgress: @escaping (String) -> Void
-    ) {
+    mutating func collect(groups: [String], nodes named: [String] = [], onProgress: @escaping (String) -> Void) {
         let (control, screen) = (control, screen)
         let current = Result { try control.status() }
         if case .success(let current) = current { status = current }
@@ -84,8 +82,7 @@ struct Bundle {
     private mutating func addLog(_ name: String) {
         add("log of \(name)") { [control] in
             var log = ""
-            try control.stream(
-                controlPath("/v1/logs", ["shard": name, "lines": "300"]), onText: { log += $0 })
+            try control.stream(controlPath("/v1/logs", ["shard": name, "lines": "300"]), onText: { log += $0 })
             return log
         }
     }
@@ -93,8 +90,7 @@ struct Bundle {
     private mutating func addVersions(of node: String) {
         var found: [(name: String, version: String?)] = []
         add("versions on \(node)") { [control] in
-            let answer: InventoryAnswer = try control.get(
-                controlPath("/v1/inventory", ["node": node]))
+            let answer: InventoryAnswer = try control.get(controlPath("/v1/inventory", ["node": node]))
             found = try control.reading { try NodeInventory(json: answer.inventory) }.versions
             return found.map { "\($0.name): \($0.version ?? "not known")".printable }.text
         }

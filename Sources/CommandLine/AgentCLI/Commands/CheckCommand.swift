@@ -50,8 +50,7 @@ private func checkOnlyFile(_ path: String, _ invocation: Invocation) throws -> E
             "profile \(facts.profile.shown). This machine is none of its nodes, so only the file was checked"
         }
     } catch let error as ConfigurationError {
-        return try invocation.showCheck(of: path, Facts(), errors: error.diagnostics, warnings: [])
-        { "" }
+        return try invocation.showCheck(of: path, Facts(), errors: error.diagnostics, warnings: []) { "" }
     }
 }
 
@@ -76,15 +75,13 @@ extension Invocation {
 
     /// Prints the result of checking a configuration or a profile. `summary` describes a file without errors.
     func showCheck(
-        of path: String, _ facts: some Encodable, errors: [Diagnostic], warnings: [Diagnostic],
-        summary: () -> String
+        of path: String, _ facts: some Encodable, errors: [Diagnostic], warnings: [Diagnostic], summary: () -> String
     ) throws -> ExitCode {
         if !isJSON {
             console.warn(warnings)
             guard errors.isEmpty else { throw ConfigurationError(errors) }
         }
-        let problems = Problems(
-            errors: errors.map(Problem.init), warnings: warnings.map(Problem.init))
+        let problems = Problems(errors: errors.map(Problem.init), warnings: warnings.map(Problem.init))
         let report = JSONValue(merging: CheckResult(file: path, valid: errors.isEmpty), facts, problems)
         show(report) { _ in "\(path) is right: \(summary())\n" }
         return errors.isEmpty ? .success : .usage
@@ -96,8 +93,7 @@ func missingSGLang(_ deployment: Deployment, root: HostRoot) throws -> [String] 
     let profile = deployment.profile
     let container = deployment.engine.image.map { Container($0, root: root) }
     guard deployment.engine.isSGLang, let python = profile.command.first,
-        case .failure(let failure) = try findSGLang(
-            for: profile, in: container, environment: currentEnvironment())
+        case .failure(let failure) = try findSGLang(for: profile, in: container, environment: currentEnvironment())
     else { return [] }
     let place = container == nil ? "this host" : "the image"
     return ["SGLang is not found by \(python) of \(place): \(failure)"]
@@ -116,17 +112,13 @@ private func refusedKey(_ configuration: AgentConfiguration) throws -> [Diagnost
     let isRefused = deployment.profiles.contains { profile in
         profile.roles.contains { profile.refusesKey(of: $0, in: version) }
     }
-    return isRefused
-        ? [configuration.diagnostic("overrides", "\(DialectRefusal.keyWithTokenizerWorkers)")] : []
+    return isRefused ? [configuration.diagnostic("overrides", "\(DialectRefusal.keyWithTokenizerWorkers)")] : []
 }
 
 /// Warns about ports that another process uses. Skipped if the agent runs, as it and its engines then use them.
-private func busyPorts(
-    _ configuration: AgentConfiguration, _ findings: ConfigurationFindings
-) -> [Diagnostic] {
+private func busyPorts(_ configuration: AgentConfiguration, _ findings: ConfigurationFindings) -> [Diagnostic] {
     let agent = ControlClient(socket: configuration.controlSocket, timeout: .seconds(2))
-    guard let own = findings.own?.node,
-        (try? agent.get("/v1/members") as JSONValue) == nil, let loop = try? Loop()
+    guard let own = findings.own?.node, (try? agent.get("/v1/members") as JSONValue) == nil, let loop = try? Loop()
     else { return [] }
     defer { loop.close() }
     let check = PortCheck(loop)

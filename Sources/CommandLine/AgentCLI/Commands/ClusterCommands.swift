@@ -17,8 +17,7 @@ func showStatus(_ invocation: Invocation) throws -> ExitCode {
     guard invocation.arguments.has(.watch) else {
         let status: ClusterStatus = try invocation.fact("/v1/status")
         invocation.show(status) {
-            StatusView(status: status, screen: $0).text(
-                rows: invocation.console.terminal?.rows ?? 40)
+            StatusView(status: status, screen: $0).text(rows: invocation.console.terminal?.rows ?? 40)
         }
         return status.ready && status.service.cause != .fallback ? .success : .notReady
     }

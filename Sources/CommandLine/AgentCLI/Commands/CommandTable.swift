@@ -34,9 +34,9 @@ extension CommandSpec {
     static let run = CommandSpec(
         name: "run", run: runAgent, summary: "run the agent of this node",
         discussion: """
-            The configuration file may be the same on every node: each agent finds its own entry by the
-            addresses of its host. The agent stays in the foreground. When it ends, systemd restarts it,
-            and the engines continue to run. `glm-agent` without a command does the same on a node that has its file and no agent.
+            The configuration file may be the same on every node: each agent finds its own entry by the addresses of its
+            host. The agent stays in the foreground. When it ends, systemd restarts it, and the engines continue to run.
+            `glm-agent` without a command does the same on a node that has its file and no agent.
             """,
         options: [.nodeConfig, .withInput], ownExitCodes: [.stateDirectory, .duplicate],
         examples: [
@@ -100,9 +100,7 @@ extension CommandSpec {
             """,
         options: [.socket, .config, .json, .slow, .evidence, .bundle, .bundleFile],
         positionals: [
-            PositionalSpec(
-                "GROUP", optional: true, completion: .group,
-                "the group, as status names it; or router")
+            PositionalSpec("GROUP", optional: true, completion: .group, "the group, as status names it; or router")
         ], ownExitCodes: [.notReady],
         examples: [
             "glm-agent why prefill-0": "after prefill-0 has restarted",
@@ -159,8 +157,7 @@ extension CommandSpec {
         options: [.json],
         positionals: [
             PositionalSpec(
-                "WHAT", repeats: true, completion: .file,
-                "an error code, a log line in quotation marks, or log files")
+                "WHAT", repeats: true, completion: .file, "an error code, a log line in quotation marks, or log files")
         ], canFail: false,
         examples: [
             "glm-agent explain EI0006": "show what the code means, and what to do",
@@ -234,9 +231,7 @@ extension CommandSpec {
             .profileFile, .nodes, .interface, .model, .sglang, .node, .output, .json,
         ],
         positionals: [
-            PositionalSpec(
-                "PROFILE", optional: true, completion: .profile,
-                "a published name, or a file for `apply`")
+            PositionalSpec("PROFILE", optional: true, completion: .profile, "a published name, or a file for `apply`")
         ],
         examples: [
             "glm-agent render glm-5.1-w4a8-1p1d-32p-in16k-out1k-50ms "
@@ -262,8 +257,7 @@ extension CommandSpec {
         options: [.profileFile, .once, .directory, .spares, .keyFile, .timeLimit, .json],
         positionals: [
             PositionalSpec(
-                "PROFILE", optional: true, completion: .profile,
-                "a published name (default: \(rehearsedByDefault))")
+                "PROFILE", optional: true, completion: .profile, "a published name (default: \(rehearsedByDefault))")
         ],
         examples: [
             "glm-agent rehearse": "show the status of the cluster until Ctrl-C",
@@ -286,9 +280,7 @@ extension CommandSpec {
             """,
         options: [.socket, .config, .local, .root, .model, .preflight, .strict, .ssh, .json],
         positionals: [
-            PositionalSpec(
-                "FILE", optional: true, completion: .file,
-                "an agent.yaml whose nodes need no agent yet"),
+            PositionalSpec("FILE", optional: true, completion: .file, "an agent.yaml whose nodes need no agent yet"),
             .archives,
         ],
         ownExitCodes: [.notReady],
@@ -311,9 +303,7 @@ extension CommandSpec {
             """,
         options: [.socket, .config, .root, .model, .json],
         positionals: [
-            PositionalSpec(
-                "NODE", optional: true, completion: .node,
-                "a node of the cluster (default: this host)")
+            PositionalSpec("NODE", optional: true, completion: .node, "a node of the cluster (default: this host)")
         ],
         examples: [
             "glm-agent inventory": "show the dies, versions and settings of this host",
@@ -333,8 +323,7 @@ extension CommandSpec {
             PositionalSpec(
                 "COMMAND", optional: true, completion: .command,
                 "the command; or agent.yaml, for all settings of the configuration file"),
-            PositionalSpec(
-                "WORD", optional: true, "the second word of the command, as in profiles show"),
+            PositionalSpec("WORD", optional: true, "the second word of the command, as in profiles show"),
         ], canFail: false,
         examples: [
             "glm-agent help status": "explain the command status",
@@ -349,8 +338,7 @@ extension CommandSpec {
         name: "completions", run: printCompletions,
         summary: "print the completion script for a shell",
         positionals: [
-            PositionalSpec(
-                "SHELL", completion: .words(Shell.allCases.map(\.rawValue)), "bash, zsh or fish")
+            PositionalSpec("SHELL", completion: .words(Shell.allCases.map(\.rawValue)), "bash, zsh or fish")
         ], canFail: false,
         examples: [
             "glm-agent completions bash > /etc/bash_completion.d/glm-agent":
@@ -369,8 +357,7 @@ extension CommandSpec {
         name: "names", run: printNames, summary: "print names for the completion of arguments",
         options: [.socket, .config],
         positionals: [
-            PositionalSpec(
-                "WHAT", completion: .words(["group", "node", "shard"]), "group, node or shard")
+            PositionalSpec("WHAT", completion: .words(["group", "node", "shard"]), "group, node or shard")
         ])
 
     static let record = CommandSpec(
@@ -381,8 +368,7 @@ extension CommandSpec {
     )
 
     static let relay = CommandSpec(
-        name: "relay", run: runRelay, summary: "pass requests from ssh to the agent",
-        options: [.socket])
+        name: "relay", run: runRelay, summary: "pass requests from ssh to the agent", options: [.socket])
 
     static let checkEndpoint = CommandSpec(
         name: "check-endpoint",
@@ -396,20 +382,17 @@ extension CommandSpec {
         ])
 
     static let shim = CommandSpec(
-        name: "shim", run: runShim, summary: "the process between an agent and one shard",
-        takesAnything: true)
+        name: "shim", run: runShim, summary: "the process between an agent and one shard", takesAnything: true)
 
     static let shimStage = CommandSpec(
-        name: "shim-exec", run: runShimStage, summary: "the last steps before a shard's engine",
-        takesAnything: true)
+        name: "shim-exec", run: runShimStage, summary: "the last steps before a shard's engine", takesAnything: true)
 
     static let imageInventory = CommandSpec(
         name: "image-inventory", run: showImageInventory,
         summary: "the inventory inside a container", takesAnything: true)
 
     static let warmWeights = CommandSpec(
-        name: "warm-weights", run: runWarmingPass,
-        summary: "read the weights into the page cache", takesAnything: true)
+        name: "warm-weights", run: runWarmingPass, summary: "read the weights into the page cache", takesAnything: true)
 
     static let rehearsalEngine = CommandSpec(
         name: "rehearsal-engine", run: runRehearsalEngine,

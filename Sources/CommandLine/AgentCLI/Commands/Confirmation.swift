@@ -10,8 +10,7 @@ extension Invocation {
         if arguments.has(.yes) { return true }
         guard let answer, isWatched else {
             throw CommandFailure(
-                "nothing was done: \(warning)", whatToDo: "To do it from a script: --yes",
-                request: .refused)
+                "nothing was done: \(warning)", whatToDo: "To do it from a script: --yes", request: .refused)
         }
         console.out(warning)
         console.outRaw("Type yes to do it: ")

@@ -11,11 +11,8 @@ func showDeployment(_ invocation: Invocation) throws -> ExitCode {
     let revision = try invocation.number(.revision, in: 1...Int.max).map(String.init)
     let deployment: Deployment = try invocation.control.get(
         controlPath("/v1/deployment", ["revision": revision, "wanted": "true"]))
-    if revision == nil, case let running = try invocation.control.deployment(),
-        running != deployment
-    {
-        invocation.console.complain(
-            "this is the wanted deployment; its fallback \(running.profile.name) runs now")
+    if revision == nil, case let running = try invocation.control.deployment(), running != deployment {
+        invocation.console.complain("this is the wanted deployment; its fallback \(running.profile.name) runs now")
     }
     let file = invocation.arguments.has(.withSecrets) ? deployment.file : deployment.file.masked()
     invocation.console.outRaw(invocation.isJSON ? file.asJSON.pretty : file.text)
@@ -57,8 +54,7 @@ extension YAMLNode {
 extension OptionSpec {
     static let revision = OptionSpec(
         "revision", value: "N", "use the deployment of this revision (see `deployment --history`)")
-    fileprivate static let history = OptionSpec(
-        "history", "list the revisions: who changed what, and when")
+    fileprivate static let history = OptionSpec("history", "list the revisions: who changed what, and when")
 }
 
 extension CommandSpec {
@@ -69,8 +65,8 @@ extension CommandSpec {
             The file has the settings that differ from their defaults. Secrets appear as <secret>. `apply` keeps
             such a secret as it is, so you can edit the file and apply it.
 
-            The cluster keeps up to 20 revisions, and every revision that a group still runs. `glm-agent apply --revision N`
-            returns to one of them.
+            The cluster keeps up to 20 revisions, and every revision that a group still runs.
+            `glm-agent apply --revision N` returns to one of them.
             """,
         options: [.socket, .config, .json, .revision, .history, .withSecrets],
         examples: ["glm-agent deployment > new.yaml": "begin a change"])

@@ -16,8 +16,7 @@ func examine(_ invocation: Invocation) throws -> ExitCode {
     let arguments = invocation.arguments
     let isLocal = arguments.has(.local) || arguments[.root] != nil || arguments[.model] != nil
     if isLocal, arguments.has(.preflight) {
-        throw invocation.misuse(
-            "--preflight needs the agents: without them, there is no plan to check")
+        throw invocation.misuse("--preflight needs the agents: without them, there is no plan to check")
     }
     if arguments.positional(0) != nil, isLocal || arguments.has(.socket) || arguments.has(.config) {
         throw invocation.misuse("FILE excludes --local, --root, --model, --socket and --config")
@@ -51,8 +50,7 @@ private func examineFile(_ path: String, _ invocation: Invocation) throws -> Doc
         return try examineCluster(invocation)
     }
     let file = ClusterFile(shared: try SharedConfiguration(local: text), whole: whole)
-    let doctor = FleetDoctor(
-        file: file, nodes: found.nodes, silent: found.failures, invocation: invocation)
+    let doctor = FleetDoctor(file: file, nodes: found.nodes, silent: found.failures, invocation: invocation)
     let hasPreflight = invocation.arguments.has(.preflight) || file.deployment.policy.hasPreflight
     let examined = try doctor.examine(hasPreflight: hasPreflight)
     if examined.scripts != nil {
@@ -64,8 +62,7 @@ private func examineFile(_ path: String, _ invocation: Invocation) throws -> Doc
 }
 
 private func examineCluster(_ invocation: Invocation) throws -> DoctorReport {
-    let path = controlPath(
-        "/v1/doctor", ["preflight": invocation.arguments.has(.preflight) ? "1" : "0"])
+    let path = controlPath("/v1/doctor", ["preflight": invocation.arguments.has(.preflight) ? "1" : "0"])
     return try invocation.control.last(path, onProgress: invocation.console.complain)
 }
 
@@ -78,8 +75,7 @@ private func examineHost(_ invocation: Invocation, _ loop: Loop) throws -> Docto
     defer { progress.cancel() }
     let examined: ClusterExamination = try loop.result { finish in
         examiner.examine(weights: invocation.arguments[.model]) { found in
-            let node = ExaminedNode(
-                NodeID(found.inventory.hostName.or("this host")), .examined(found))
+            let node = ExaminedNode(NodeID(found.inventory.hostName.or("this host")), .examined(found))
             finish(ClusterExamination(nodes: [node]))
         }
     }

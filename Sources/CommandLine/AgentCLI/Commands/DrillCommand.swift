@@ -39,8 +39,7 @@ extension CommandSpec {
                 "WHAT", optional: true,
                 completion: .words(["all"] + DrillKind.allCases.map(\.rawValue)),
                 "what to do (default: print this help)"),
-            PositionalSpec(
-                "TARGET", optional: true, completion: .shardOrNode, "GROUP/RANK, or NODE"),
+            PositionalSpec("TARGET", optional: true, completion: .shardOrNode, "GROUP/RANK, or NODE"),
         ],
         examples: [
             "glm-agent drill all": "try a new cluster before it gets users",
@@ -101,11 +100,9 @@ struct DrillOrder {
     /// An error message if the cluster has no such group or node; nil if it does. This is checked before the question
     /// for confirmation.
     func unknownTarget(in status: ClusterStatus) -> String? {
-        let known =
-            isOfShard ? status.allGroups.map(\.name) : status.members.map(\.node)
+        let known = isOfShard ? status.allGroups.map(\.name) : status.members.map(\.node)
         let name = isOfShard ? group : target
-        return known.contains(name)
-            ? nil : unknown(isOfShard ? "group" : "node", name, known: known)
+        return known.contains(name) ? nil : unknown(isOfShard ? "group" : "node", name, known: known)
     }
 
     /// What a person should know before the drill.
@@ -130,8 +127,7 @@ extension DrillOrder {
         self.init(
             what: what, target: target,
             seconds: try invocation.number(.freezeTime, in: 1...60) ?? 10,
-            limit: try what.isOfShard
-                ? invocation.waitLimit() : invocation.waitLimit(or: .seconds(120)))
+            limit: try what.isOfShard ? invocation.waitLimit() : invocation.waitLimit(or: .seconds(120)))
     }
 }
 
@@ -149,9 +145,7 @@ extension ControlClient {
 }
 
 /// Causes the fault, and waits for the result.
-func perform(_ order: DrillOrder, _ invocation: Invocation) throws -> (
-    report: DrillReport, text: String
-) {
+func perform(_ order: DrillOrder, _ invocation: Invocation) throws -> (report: DrillReport, text: String) {
     let before = try invocation.control.status()
     let lastEvent = try invocation.control.events().last?.sequence ?? 0
     let injection = try invocation.control.inject(order)

@@ -17,8 +17,7 @@ struct DrillSeries {
 
     /// `interrupts` tells whether the cluster answers no request while this group restarts.
     init(
-        for status: ClusterStatus, order: (DrillKind, String) throws -> DrillOrder,
-        interrupts: (String) throws -> Bool
+        for status: ClusterStatus, order: (DrillKind, String) throws -> DrillOrder, interrupts: (String) throws -> Bool
     ) rethrows {
         var drills: [(order: DrillOrder, cost: Cost)] = []
         // The leader comes last, so that the first target is still a follower.
@@ -29,9 +28,7 @@ struct DrillSeries {
             drills.append((try order(.killAgent, follower.node), .nothing))
         }
         if let leader = status.leader { drills.append((try order(.killAgent, leader), .nothing)) }
-        if let router = status.routers.first(where: { $0.holdsAddress == true })
-            ?? status.routers.first
-        {
+        if let router = status.routers.first(where: { $0.holdsAddress == true }) ?? status.routers.first {
             let cost: Cost = status.routers.count > 1 ? .router : .onlyRouter
             drills.append((try order(.killShard, "\(router.name)/0"), cost))
         }
@@ -83,8 +80,7 @@ func runAllDrills(_ invocation: Invocation) throws -> ExitCode {
             whatToDo: "`glm-agent why` tells the reason.", exitCode: .failure)
     }
     let series = try DrillSeries(
-        for: before, order: { try DrillOrder($0, $1, invocation) },
-        interrupts: control.failureInterrupts)
+        for: before, order: { try DrillOrder($0, $1, invocation) }, interrupts: control.failureInterrupts)
     if invocation.arguments.has(.preview) {
         return invocation.show(["drills": series.drills.map(\.order.title)]) { _ in series.text }
     }
@@ -117,9 +113,7 @@ func runAllDrills(_ invocation: Invocation) throws -> ExitCode {
         bundle.add(order.title) { text }
         if order.isOfShard { groups.append(order.group) }
     }
-    bundle.collect(
-        groups: groups.uniqued, nodes: outcome.drills.map(\.node),
-        onProgress: invocation.console.complain)
+    bundle.collect(groups: groups.uniqued, nodes: outcome.drills.map(\.node), onProgress: invocation.console.complain)
     try bundle.write(to: outcome.file)
     let passed = outcome.drills.count(where: \.passed)
     invocation.show(outcome) { _ in

@@ -31,9 +31,7 @@ func explainError(_ invocation: Invocation) throws -> ExitCode {
 
 /// Explains an error code, the ID of a kind, or one log line.
 private func explain(_ text: String, _ invocation: Invocation) throws -> ExitCode {
-    let kind =
-        FailureKind.explaining(text)
-        ?? FailureKind.of(line: text).map { FailureKind.named($0.id, saying: text) }
+    let kind = FailureKind.explaining(text) ?? FailureKind.of(line: text).map { FailureKind.named($0.id, saying: text) }
     guard let kind else {
         throw CommandFailure(
             "\"\(text)\" is neither a file nor a known error code or log line\n"
@@ -51,8 +49,7 @@ private func explain(_ text: String, _ invocation: Invocation) throws -> ExitCod
 
 extension FailureKind {
     fileprivate var advice: [String] {
-        [role.advice, "Why\(isGuess ? " (a guess)" : ""): \(meaning).", "What to do: \(remedy)."]
-            .compactMap { $0 }
+        [role.advice, "Why\(isGuess ? " (a guess)" : ""): \(meaning).", "What to do: \(remedy)."].compactMap { $0 }
     }
 }
 
@@ -109,8 +106,7 @@ extension LogExplanation {
         for other in others {
             let (kind, count) = (other.finding.known, other.finding.count)
             lines.append(
-                "\(isOne ? "" : "\(other.node): ")\(kind.title) (\(kind.id))"
-                    + (count > 1 ? ", \(count) times" : ""))
+                "\(isOne ? "" : "\(other.node): ")\(kind.title) (\(kind.id))" + (count > 1 ? ", \(count) times" : ""))
             lines.append("  | \(other.finding.line.printable)")
         }
         if consequences > 0, known.role != .consequence {
@@ -133,9 +129,7 @@ extension LogExplanation {
                 Explained($0.known, log: $0.node, line: $0.line, context: $0.context)
             },
             others: others.map {
-                Explained(
-                    $0.finding.known, log: $0.node, line: $0.finding.line,
-                    context: $0.finding.context)
+                Explained($0.finding.known, log: $0.node, line: $0.finding.line, context: $0.finding.context)
             }, consequences: consequences, mentions: mentions.count)
     }
 }
@@ -151,12 +145,10 @@ private struct Explained: Encodable {
     let guess: Bool
 
     enum CodingKeys: SparseKey {
-        case log, line, phase, message, frames, origin, kind, title, role, codes, meaning, guess,
-            remedy, source
+        case log, line, phase, message, frames, origin, kind, title, role, codes, meaning, guess, remedy, source
     }
 
-    init(_ known: FailureKind, log: NodeID? = nil, line: String? = nil, context: LogContext? = nil)
-    {
+    init(_ known: FailureKind, log: NodeID? = nil, line: String? = nil, context: LogContext? = nil) {
         (phase, message, frames) = (context?.phase, context?.message, context?.frames)
         (origin, guess) = (context?.origin, known.isGuess)
         (self.log, self.line) = (log, line)

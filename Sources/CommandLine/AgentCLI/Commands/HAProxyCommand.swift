@@ -8,13 +8,11 @@ import Profiles
 
 func printHAProxy(_ invocation: Invocation) throws -> ExitCode {
     let profile = try invocation.control.deployment().profile
-    guard let router = profile.router, ["{address}", "0.0.0.0", "::"].contains(profile.routerHost)
-    else {
+    guard let router = profile.router, ["{address}", "0.0.0.0", "::"].contains(profile.routerHost) else {
         throw CommandFailure(
             profile.routerHost.map {
                 "the routers listen only on \($0), so a balancer cannot reach them"
-            }
-                ?? "the deployment has no router",
+            } ?? "the deployment has no router",
             whatToDo: "Add `endpoint: balancer` to the deployment, and run `glm-agent apply`.")
     }
     let port = UInt16(clamping: router.port)
@@ -39,7 +37,8 @@ private func haproxyHead(cluster: String, bind: String, _ router: RouterProfile)
         ["connect", "send meth GET uri \($0)", "expect status 200,404"]
     }
     return """
-        # HAProxy 2.4 or later for the cluster \(cluster). Run `glm-agent haproxy` again after a node was added or removed.
+        # HAProxy 2.4 or later for the cluster \(cluster). \
+        Run `glm-agent haproxy` again after a node was added or removed.
         listen \(cluster)
             mode http
             bind \(bind)
@@ -83,8 +82,7 @@ extension RouterProfile {
 
 extension OptionSpec {
     static let bind = OptionSpec(
-        "bind", value: "ADDRESS:PORT",
-        "where HAProxy listens (default: the port of the routers on all addresses)")
+        "bind", value: "ADDRESS:PORT", "where HAProxy listens (default: the port of the routers on all addresses)")
 }
 
 extension CommandSpec {

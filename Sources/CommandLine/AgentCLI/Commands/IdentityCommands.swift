@@ -18,10 +18,8 @@ private func makeJoinToken(_ invocation: Invocation) throws -> ExitCode {
 }
 
 private func revokeNode(_ invocation: Invocation) throws -> ExitCode {
-    let body = MembersBody(
-        order: .revoke, node: invocation.subject, address: nil, superPod: nil, force: nil)
-    let warning =
-        "\(invocation.subject) will be refused until it is reinstalled, and its groups will end."
+    let body = MembersBody(order: .revoke, node: invocation.subject, address: nil, superPod: nil, force: nil)
+    let warning = "\(invocation.subject) will be refused until it is reinstalled, and its groups will end."
     guard try invocation.confirmsAtTerminal(warning) else { return .failure }
     // The first attempt shuts the node out. If it was the leader, the others need some seconds to elect a new one.
     return try patiently(for: .seconds(30)) {

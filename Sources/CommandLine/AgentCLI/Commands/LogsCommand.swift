@@ -9,8 +9,7 @@ import YAML
 
 extension OptionSpec {
     static let since = OptionSpec(
-        "since", value: "WHEN",
-        "show lines since 10m (ago), 14:30 or \"2026-11-24 14:30:00\" (local time)")
+        "since", value: "WHEN", "show lines since 10m (ago), 14:30 or \"2026-11-24 14:30:00\" (local time)")
 }
 
 extension CommandSpec {
@@ -62,9 +61,7 @@ func showLogs(_ invocation: Invocation) throws -> ExitCode {
     }
     func path(_ lines: String) -> String {
         let follow = isFollowed ? "1" : "0"
-        return controlPath(
-            "/v1/logs",
-            ["shard": shard, "lines": lines, "follow": follow, "since": since?.description])
+        return controlPath("/v1/logs", ["shard": shard, "lines": lines, "follow": follow, "since": since?.description])
     }
     var log = FollowedLog()
     var isAgain = false
@@ -83,7 +80,8 @@ func showLogs(_ invocation: Invocation) throws -> ExitCode {
     if let rest = buffer.rest { show(rest) }
     guard isEmpty else { return .success }
     throw CommandFailure(
-        "\(shard) has written nothing\(since == nil ? "" : " since then"), or its log was removed\n  `glm-agent status` shows "
+        "\(shard) has written nothing\(since == nil ? "" : " since then"), "
+            + "or its log was removed\n  `glm-agent status` shows "
             + "its state, `glm-agent events` shows what happened to it.")
 }
 
@@ -111,8 +109,7 @@ private func fact(_ line: String, of name: String, isOfGroup: Bool) -> LogRecord
 /// Parses a time: a duration before now, or a local time of today or of another day.
 func moment(_ text: String, before now: WallTime) -> WallTime? {
     if let ago = Duration(shortForm: text[...]) {
-        return WallTime(
-            millisecondsSinceEpoch: now.millisecondsSinceEpoch - ago.nanoseconds / 1_000_000)
+        return WallTime(millisecondsSinceEpoch: now.millisecondsSinceEpoch - ago.nanoseconds / 1_000_000)
     }
     if let time = WallTime(text: text) { return time }
     var seconds = time_t(now.millisecondsSinceEpoch / 1000)
@@ -123,9 +120,7 @@ func moment(_ text: String, before now: WallTime) -> WallTime? {
     guard (1...2).contains(words.count), (2...3).contains(clock.count), clock[0] < 24,
         clock.dropFirst().allSatisfy({ $0 < 60 })
     else { return nil }
-    (local.tm_hour, local.tm_min, local.tm_sec) = (
-        clock[0], clock[1], clock.count > 2 ? clock[2] : 0
-    )
+    (local.tm_hour, local.tm_min, local.tm_sec) = (clock[0], clock[1], clock.count > 2 ? clock[2] : 0)
     if words.count == 2 {
         let date = numbers(words[0], between: "-")
         guard date.count == 3, (1...12).contains(date[1]), (1...31).contains(date[2]) else {

@@ -20,8 +20,7 @@ func maintainNodes(_ invocation: Invocation) throws -> ExitCode {
         Duration(shortForm: $0[...])
     }
     let (status, state) = (try invocation.control.status(), try invocation.control.state())
-    var run = try MaintenanceRun(
-        words.count == 1 ? words[0] : shellLine(words), status, state, invocation)
+    var run = try MaintenanceRun(words.count == 1 ? words[0] : shellLine(words), status, state, invocation)
     var planner = run.planner(status)
     if !invocation.arguments.has(.oneByOne) { planner.choose(for: &run.record, in: state) }
     let plan = planner.plan(from: run.record, in: state)
@@ -34,13 +33,15 @@ func maintainNodes(_ invocation: Invocation) throws -> ExitCode {
         state.wantedRevision?.deployment.fallingBack(to: $0)
     }
     console.show(fallback.map { "the fallback \($0.profile.name) serves meanwhile\n" } ?? "")
-    console.show(
-        plan.text(planner, status, console.screen, commandTime: commandTime ?? .seconds(600)))
+    console.show(plan.text(planner, status, console.screen, commandTime: commandTime ?? .seconds(600)))
     if invocation.arguments.has(.preview) { return .success }
     if plan.preview.interrupts {
         let warning =
             planner.isAllAtOnce
-            ? "nothing can serve meanwhile, so all nodes get the command at once; --one-by-one takes longer, but stops at the first failure"
+            ? """
+            nothing can serve meanwhile, so all nodes get the command at once; \
+            --one-by-one takes longer, but stops at the first failure
+            """
             : "with these nodes, the maintenance interrupts the service"
         guard try invocation.confirms(warning) else { return .failure }
     }
@@ -67,9 +68,7 @@ private func cancel(_ invocation: Invocation) throws -> ExitCode {
     let maintenance = try invocation.control.status().maintenance
     invocation.console.out(maintenance?.text ?? "there is no maintenance")
     guard let maintenance, !invocation.arguments.has(.preview) else { return .success }
-    if maintenance.isRunning,
-        try !invocation.confirms("its command may still run on a node that gets ranks again")
-    {
+    if maintenance.isRunning, try !invocation.confirms("its command may still run on a node that gets ranks again") {
         return .failure
     }
     return try invocation.give("/v1/maintain", OrderBody(.end))
@@ -77,12 +76,10 @@ private func cancel(_ invocation: Invocation) throws -> ExitCode {
 
 extension MaintenanceRun {
     fileprivate init(
-        _ command: String, _ status: ClusterStatus, _ state: ReplicatedState,
-        _ invocation: Invocation
+        _ command: String, _ status: ClusterStatus, _ state: ReplicatedState, _ invocation: Invocation
     ) throws {
         let known = status.members.map(\.node)
-        let names =
-            invocation.arguments[.someNodes]?.split(separator: ",").map(String.init) ?? known
+        let names = invocation.arguments[.someNodes]?.split(separator: ",").map(String.init) ?? known
         if let name = names.first(where: { !known.contains($0) }) {
             throw invocation.misuse(unknown("node", name, known: known))
         }
@@ -100,9 +97,7 @@ extension MaintenanceRun {
         let entries = status.members.filter {
             record.nodes.contains(NodeID($0.node)) && !record.done.contains(NodeID($0.node))
         }.map { member in
-            NodeEntry(
-                name: member.node, address: member.address,
-                login: listed.first { $0.name == member.node }?.login)
+            NodeEntry(name: member.node, address: member.address, login: listed.first { $0.name == member.node }?.login)
         }
         try invocation.check(entries, of: record, against: listed)
         let (ssh, drained) = (invocation.access.ssh, record.turns.map(\.node.name))
@@ -112,8 +107,7 @@ extension MaintenanceRun {
             }
             return GoalState(
                 pending: silent.map {
-                    Pending(
-                        subject: $0.name, state: "does not answer over ssh; it may be rebooting")
+                    Pending(subject: $0.name, state: "does not answer over ssh; it may be rebooting")
                 })
         }
         if case .late(let text) = ending { throw CommandFailure(text, exitCode: ending.exitCode) }
@@ -128,16 +122,13 @@ extension MaintenanceRun {
             if [.exited(0), .rebooted].contains(found) { record.done.append(NodeID(host.name)) }
         }
         self.init(
-            invocation: invocation, hosts: hosts, command: command,
-            limit: try invocation.waitLimit(), record: record)
+            invocation: invocation, hosts: hosts, command: command, limit: try invocation.waitLimit(), record: record)
     }
 }
 
 extension Invocation {
     /// An agent has named these hosts and the files on them. It must not lead the operator's command anywhere else.
-    fileprivate func check(
-        _ entries: [NodeEntry], of record: Maintenance, against listed: [NodeEntry]
-    ) throws {
+    fileprivate func check(_ entries: [NodeEntry], of record: Maintenance, against listed: [NodeEntry]) throws {
         guard record.id.isSafeName else {
             throw CommandFailure(invalid: "maintenance", record.id, of: "the agent")
         }
@@ -165,30 +156,30 @@ extension MaintenanceStep {
         }
         return
             (groups
-            + (nodes.isEmpty
-                ? []
-                : ["drain \(nodes.map(\.name).joined(separator: ", ")) and run the command there"]))
+            + (nodes.isEmpty ? [] : ["drain \(nodes.map(\.name).joined(separator: ", ")) and run the command there"]))
             .joined(separator: "; ")
     }
 }
 
 extension MaintenancePlan {
     fileprivate func text(
-        _ planner: MaintenancePlanner, _ status: ClusterStatus, _ screen: Screen,
-        commandTime: Duration
-    )
-        -> String
-    {
+        _ planner: MaintenancePlanner, _ status: ClusterStatus, _ screen: Screen, commandTime: Duration
+    ) -> String {
         var notes: [String] = []
         let (each, runs) = (shortDuration(commandTime), steps.count { !$0.nodes.isEmpty })
         notes.append(
-            "If the command takes \(each) (--command-time), it adds \(shortDuration(commandTime * runs)) for \(counted(runs, "turn"))."
+            """
+            If the command takes \(each) (--command-time), \
+            it adds \(shortDuration(commandTime * runs)) for \(counted(runs, "turn")).
+            """
         )
         if commandsWithoutAnswer > 0 {
-            let loads = Duration.seconds(
-                (preview.loadSeconds ?? 0) * Double(preview.loadsWithoutAnswer))
+            let loads = Duration.seconds((preview.loadSeconds ?? 0) * Double(preview.loadsWithoutAnswer))
             notes.append(
-                "The time without an answer above counts only the loads. With the command, it is about \(shortDuration(loads + commandTime * commandsWithoutAnswer))."
+                """
+                The time without an answer above counts only the loads. \
+                With the command, it is about \(shortDuration(loads + commandTime * commandsWithoutAnswer)).
+                """
             )
         }
         if addressMoves > 0 {
@@ -215,15 +206,13 @@ extension MaintenancePlan {
 }
 
 extension OptionSpec {
-    fileprivate static let someNodes = OptionSpec(
-        "nodes", value: "A,B,…", "only these nodes, as status names them")
+    fileprivate static let someNodes = OptionSpec("nodes", value: "A,B,…", "only these nodes, as status names them")
     fileprivate static let cancel = OptionSpec(
         "cancel", "end the maintenance, and give its nodes and groups back to the service")
     fileprivate static let oneByOne = OptionSpec(
         "one-by-one", "use no fallback, and never run the command on two nodes at once")
     fileprivate static let commandTime = OptionSpec(
-        "command-time", value: "DURATION",
-        "the time of the command on one node, for the preview (default: 10m)")
+        "command-time", value: "DURATION", "the time of the command on one node, for the preview (default: 10m)")
 }
 
 extension CommandSpec {
@@ -231,13 +220,14 @@ extension CommandSpec {
         name: "maintain", run: maintainNodes,
         summary: "empty one node after the other, and run a command there",
         discussion: """
-            The command runs as root over ssh, with the name of the node in $GLM_AGENT_NODE. It may reboot the
-            node. When the agent is back and the doctor finds no new error, the next node follows. The order of the
-            nodes needs as few loads as possible. If a role would have to stop, the fallback serves meanwhile. Without one, all nodes get
-            the command at once. You are asked before the service is interrupted.
+            The command runs as root over ssh, with the name of the node in $GLM_AGENT_NODE. It may reboot the node.
+            When the agent is back and the doctor finds no new error, the next node follows. The order of the nodes
+            needs as few loads as possible. If a role would have to stop, the fallback serves meanwhile. Without one,
+            all nodes get the command at once. You are asked before the service is interrupted.
 
-            The first failure stops the maintenance, and that node stays drained. If this command disappears, the cluster gives the nodes
-            and groups back to the service. The same command continues, from any machine. --timeout limits each single wait.
+            The first failure stops the maintenance, and that node stays drained. If this command disappears, the
+            cluster gives the nodes and groups back to the service. The same command continues, from any machine.
+            --timeout limits each single wait.
             """,
         options: [
             .socket, .config, .someNodes, .ssh, .preview, .yes, .oneByOne, .commandTime, .cancel,

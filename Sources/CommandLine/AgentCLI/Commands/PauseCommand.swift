@@ -5,8 +5,7 @@ import YAML
 
 private func pauseRepairs(_ invocation: Invocation) throws -> ExitCode {
     var body = OrderBody()
-    body.seconds = try invocation.value(
-        .pauseTime, "a duration from 1s to one year, such as 30m", pauseSeconds)
+    body.seconds = try invocation.value(.pauseTime, "a duration from 1s to one year, such as 30m", pauseSeconds)
     return try invocation.give("/v1/pause", body)
 }
 

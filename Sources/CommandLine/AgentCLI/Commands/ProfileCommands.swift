@@ -17,8 +17,7 @@ func listProfiles(_ invocation: Invocation) throws -> ExitCode {
     }
     struct Report: Encodable { let profiles: [ProfileRow] }
     func newest(_ model: String) -> String? {
-        ProfileCatalog.published.filter { $0.model == model }.compactMap { $0.published?.date }
-            .max()
+        ProfileCatalog.published.filter { $0.model == model }.compactMap { $0.published?.date }.max()
     }
     let rows = ProfileCatalog.published.map {
         ProfileRow(
@@ -98,9 +97,7 @@ func validateProfile(_ invocation: Invocation) throws -> ExitCode {
         let cards, nodes: Int?
     }
     let valid = errors.isEmpty ? profile : nil
-    let facts = Facts(
-        profile: valid?.name, topology: valid?.topology, cards: valid?.cards,
-        nodes: valid?.nodesNeeded)
+    let facts = Facts(profile: valid?.name, topology: valid?.topology, cards: valid?.cards, nodes: valid?.nodesNeeded)
     return try invocation.showCheck(of: path, facts, errors: errors, warnings: warnings) {
         "\(facts.profile.shown), \(facts.topology.shown), \(facts.cards.shown) cards, "
             + counted(facts.nodes ?? 0, "node")
@@ -131,8 +128,7 @@ func publishedProfile(_ name: String) throws -> Profile {
     do {
         return try ProfileCatalog.profile(named: name)
     } catch {
-        throw CommandFailure(
-            "\(error)", whatToDo: "`glm-agent profiles` lists them.", exitCode: .usage)
+        throw CommandFailure("\(error)", whatToDo: "`glm-agent profiles` lists them.", exitCode: .usage)
     }
 }
 

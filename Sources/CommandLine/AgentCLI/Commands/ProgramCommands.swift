@@ -22,8 +22,7 @@ func showImageInventory(_ invocation: Invocation) throws -> ExitCode {
     let words = invocation.arguments.positionals
     guard words.count >= 2 else { throw invocation.misuse("expected WEIGHTS PYTHON SCRIPT…") }
     let sources = Array(words[2...].prefix { $0.hasPrefix("/") || !$0.contains("=") })
-    var request = InventoryRequest(
-        weights: words[0], python: words[1], sources: sources, scope: .image)
+    var request = InventoryRequest(weights: words[0], python: words[1], sources: sources, scope: .image)
     request.searchPaths = words.dropFirst(2 + sources.count).map { word in
         let name = word.prefix { $0 != "=" }
         return NamedValue(String(name), String(word.dropFirst(name.count + 1)))
@@ -48,7 +47,5 @@ func runWarmingPass(_ invocation: Invocation) throws -> ExitCode {
 }
 
 func runRehearsalEngine(_ invocation: Invocation) -> ExitCode {
-    exit(
-        RehearsalProgram.run(
-            arguments: invocation.arguments.positionals, environment: currentEnvironment()))
+    exit(RehearsalProgram.run(arguments: invocation.arguments.positionals, environment: currentEnvironment()))
 }

@@ -17,12 +17,9 @@ func renderProfile(_ invocation: Invocation) throws -> ExitCode {
     let file = try path.map {
         try DeploymentFile($0, ifMissing: "name a published profile") { nil }
     }
-    let nodes =
-        try arguments[.nodes].map { try nodeList($0, invocation) }
-        ?? file?.whole?.nodes.map { $0.candidate() }
+    let nodes = try arguments[.nodes].map { try nodeList($0, invocation) } ?? file?.whole?.nodes.map { $0.candidate() }
     let (interface, model) = (
-        arguments[.interface] ?? file?.whole?.interface,
-        arguments[.model] ?? file?.deployment.modelPath
+        arguments[.interface] ?? file?.whole?.interface, arguments[.model] ?? file?.deployment.modelPath
     )
     if let engine = file?.deployment.engine, engine != .sglang {
         invocation.console.warn([
@@ -53,13 +50,11 @@ func renderProfile(_ invocation: Invocation) throws -> ExitCode {
     do {
         plan = try profile.planOrFail(on: nodes)
         rendered = try RenderedPlan(
-            profile: profile, modelPath: model, plan: plan, sglang: sglang,
-            interface: { _ in interface })
+            profile: profile, modelPath: model, plan: plan, sglang: sglang, interface: { _ in interface })
     } catch {
         throw invocation.misuse("\(error)")
     }
-    invocation.console.warn(
-        plan.spares.map { "\($0) is not used: every rank of \(profile.name) has a node" })
+    invocation.console.warn(plan.spares.map { "\($0) is not used: every rank of \(profile.name) has a node" })
     for warning in rendered.warnings { invocation.console.complain(warning) }
     return try show(rendered, spares: plan.spares, invocation)
 }
@@ -95,9 +90,7 @@ private func nodeList(_ text: String, _ invocation: Invocation) throws -> [Candi
                     + "dots, hyphens and underscores")
         }
         guard name == address || !name.looksLikeAddress else {
-            throw mistake(
-                "--nodes: the name \"\(name)\" looks like an address, but the "
-                    + "address is \(address)")
+            throw mistake("--nodes: the name \"\(name)\" looks like an address, but the " + "address is \(address)")
         }
         for other in nodes where other.address == address || other.node.name == name {
             throw mistake(
@@ -111,9 +104,7 @@ private func nodeList(_ text: String, _ invocation: Invocation) throws -> [Candi
 
 // MARK: - The scripts
 
-private func show(
-    _ rendered: RenderedPlan, spares: [NodeID], _ invocation: Invocation
-) throws -> ExitCode {
+private func show(_ rendered: RenderedPlan, spares: [NodeID], _ invocation: Invocation) throws -> ExitCode {
     let arguments = invocation.arguments
     let chosen = [OptionSpec.json, .node, .output].filter(arguments.has)
     if chosen.count > 1 {
@@ -126,8 +117,7 @@ private func show(
     }
     return invocation.show(rendered) { _ in
         rendered.scripts.map { script in
-            "# ========== \(script.node): what follows is for this node alone ==========\n"
-                + script.text + "\n"
+            "# ========== \(script.node): what follows is for this node alone ==========\n" + script.text + "\n"
         }
         .joined() + deviationText(rendered.deviations)
     }
@@ -179,8 +169,7 @@ private func writeScripts(
 
 private func deviationText(_ deviations: [Deviation]) -> String {
     guard !deviations.isEmpty else { return "" }
-    return "# ========== where this differs from the publication, and why ==========\n"
-        + deviations.comments
+    return "# ========== where this differs from the publication, and why ==========\n" + deviations.comments
 }
 
 extension [Deviation] {

@@ -1,5 +1,5 @@
-// `glm-agent apply` rolls a deployment out, and waits until all groups run it. With a whole agent.yaml, `ClusterChange` first changes
-// the nodes. `glm-agent scale` changes only the numbers of groups.
+// `glm-agent apply` rolls a deployment out, and waits until all groups run it. With a whole agent.yaml, `ClusterChange`
+// first changes the nodes. `glm-agent scale` changes only the numbers of groups.
 
 import ClusterState
 import Host
@@ -47,14 +47,11 @@ func applyFile(_ invocation: Invocation) throws -> ExitCode {
     }
     guard let path else {
         // A majority must confirm that no newer change is missing.
-        let earlier = controlPath(
-            "/v1/deployment", ["revision": revision, "before": "\(isUndone)"])
+        let earlier = controlPath("/v1/deployment", ["revision": revision, "before": "\(isUndone)"])
         let state = try invocation.control.state()
         let deployment: Deployment = try invocation.control.confirmed(earlier)
         let same = state.revisions.filter { $0.deployment == deployment }
-        if let target = same.last(where: { "\($0.number)" == revision })
-            ?? same.last(where: \.isWanted)
-        {
+        if let target = same.last(where: { "\($0.number)" == revision }) ?? same.last(where: \.isWanted) {
             invocation.prose?.out("back to \(target.signature)")
         }
         return try invocation.apply(deployment, basedOn: state, isUndo: true)
@@ -75,14 +72,18 @@ func applyFile(_ invocation: Invocation) throws -> ExitCode {
     try invocation.checkCluster(of: file)
     if file.whole != nil {
         invocation.console.complain(
-            "note: \(isNamed ? "with a socket or a URL" : "if systemd does not run the agent"), `apply` changes only the deployment, and no file of a node"
+            """
+            note: \(isNamed ? "with a socket or a URL" : "if systemd does not run the agent"), \
+            `apply` changes only the deployment, and no file of a node
+            """
         )
     }
     try invocation.checkNeeds(of: file)
     return try invocation.apply(file.deployment, basedOn: invocation.control.agreedCluster()?.state)
 }
 
-/// Whether an agent answers on this host that a pod, a container or a person has started. Whoever has started it also manages its files.
+/// Whether an agent answers on this host that a pod, a container or a person has started. Whoever has started it also
+/// manages its files.
 private func hasAgentWithoutUnit() throws -> Bool {
     guard (try? ControlClient(socket: defaultControlSocket).status()) != nil else { return false }
     let loop = try Loop()
@@ -95,9 +96,7 @@ extension Invocation {
     func apply(
         _ deployment: Deployment, basedOn state: ReplicatedState?, isUndo: Bool = false,
         lock: (() throws -> Void)? = nil, whenAgreed: @escaping () throws -> Void = {}
-    )
-        throws -> ExitCode
-    {
+    ) throws -> ExitCode {
         let warnings = isUndo ? [] : state?.undoWarnings(deployment) ?? []
         let body = OrderBody(deployment: deployment)
         let question = OrderBody(deployment: deployment, dryRun: true)
@@ -133,9 +132,7 @@ extension Invocation {
             console.warn(["the changed settings could not be shown: \(error)"])
         }
         // A fallback must not become the wanted deployment. The leader takes such a change back by itself.
-        if code == .failure, (try? control.status())?.service.cause != .fallback, let before,
-            deployment != before
-        {
+        if code == .failure, (try? control.status())?.service.cause != .fallback, let before, deployment != before {
             try takeBack(deployment, to: before)
         }
         return code
@@ -148,13 +145,10 @@ extension Invocation {
         guard try control.deployment() == refused, isHeld else {
             return
         }
-        let back: PreviewAnswer = try control.post(
-            "/v1/apply", OrderBody(deployment: before, dryRun: true))
+        let back: PreviewAnswer = try control.post("/v1/apply", OrderBody(deployment: before, dryRun: true))
         guard back.preview.loads == 0, !back.preview.interrupts else { return }
         let _: OrderAnswer = try control.post("/v1/apply", OrderBody(deployment: before))
-        console.complain(
-            "no group has changed, so the change is taken back. Remove the cause, and apply it again"
-        )
+        console.complain("no group has changed, so the change is taken back. Remove the cause, and apply it again")
     }
 
     /// The deployment of another cluster would run here too, but this is certainly a mistake.
@@ -165,8 +159,7 @@ extension Invocation {
             !status.members.contains(where: { nodes.map(\.address).contains($0.address) })
         {
             throw CommandFailure(
-                otherCluster: [status.node], "\(file.path) lists none of its members",
-                exitCode: .usage)
+                otherCluster: [status.node], "\(file.path) lists none of its members", exitCode: .usage)
         }
         guard let other = file.cluster, other != cluster else { return }
         throw CommandFailure(
@@ -224,22 +217,21 @@ extension Invocation {
 }
 
 extension OptionSpec {
-    static let removeNodes = OptionSpec(
-        "remove-nodes", "allow the removal of nodes that the file does not list")
+    static let removeNodes = OptionSpec("remove-nodes", "allow the removal of nodes that the file does not list")
 }
 
 extension CommandSpec {
     static let apply = CommandSpec(
         name: "apply", run: applyFile, summary: "make the cluster what a file says",
         discussion: """
-            With a whole agent.yaml, this command installs what is missing, adds, reinstalls and removes nodes, copies the file and the
-            keys, and changes the deployment. It shows all steps first, and asks once. It logs in to the nodes with ssh, and only one
-            such command runs at a time. A second run changes nothing, and an interrupted run continues. A node that does not answer is left out, and the
-            exit code is then 3.
+            With a whole agent.yaml, this command installs what is missing, adds, reinstalls and removes nodes, copies
+            the file and the keys, and changes the deployment. It shows all steps first, and asks once. It logs in to
+            the nodes with ssh, and only one such command runs at a time. A second run changes nothing, and an
+            interrupted run continues. A node that does not answer is left out, and the exit code is then 3.
 
-            The command changes only the deployment with --socket, with a file as `glm-agent deployment` prints it, and beside an agent
-            that systemd does not run. Each change is a revision.
-            --undo returns to the deployment before the last change, unless the cluster has already done so.
+            The command changes only the deployment with --socket, with a file as `glm-agent deployment` prints it, and
+            beside an agent that systemd does not run. Each change is a revision. --undo returns to the deployment
+            before the last change, unless the cluster has already done so.
 
             The changed groups are replaced as by `glm-agent restart`, one after the other. A group whose environment
             and command stay the same continues to run. If the change fails before its first right answer, it is
@@ -249,8 +241,7 @@ extension CommandSpec {
         options: OptionSpec.replacing + [.removeNodes, .ssh, .exitCode, .revision, .undo],
         positionals: [
             PositionalSpec(
-                "FILE", optional: true, completion: .file,
-                "agent.yaml or a deployment; - is standard input"),
+                "FILE", optional: true, completion: .file, "agent.yaml or a deployment; - is standard input"),
             .archives,
         ], ownExitCodes: [.notReady],
         examples: [
@@ -271,9 +262,7 @@ extension CommandSpec {
             """,
         options: OptionSpec.replacing,
         positionals: [
-            PositionalSpec(
-                "ROLE=N", repeats: true,
-                "prefill, decode, mixed or router, and the number of groups")
+            PositionalSpec("ROLE=N", repeats: true, "prefill, decode, mixed or router, and the number of groups")
         ],
         examples: [
             "glm-agent scale prefill=3 decode=1": "run three prefill groups and one decode group"

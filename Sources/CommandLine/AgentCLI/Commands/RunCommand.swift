@@ -30,8 +30,7 @@ func runAgent(_ invocation: Invocation) throws -> ExitCode {
 private func run(_ configuration: AgentConfiguration, _ invocation: Invocation) throws -> ExitCode {
     let notifier = ServiceNotifier.takingFromEnvironment()
     while true {
-        let error = try run(
-            configuration, notifier, endsWithInput: invocation.arguments.has(.withInput))
+        let error = try run(configuration, notifier, endsWithInput: invocation.arguments.has(.withInput))
         guard error?.kind == .mustReset else {
             return error.map { ExitCode(endedBy: $0) } ?? .success
         }
@@ -47,8 +46,7 @@ private func run(
     let loop = try Loop()
     defer { loop.close() }
     let agent = try Agent(
-        loop, configuration, version: programVersion, host: .current(),
-        environment: currentEnvironment())
+        loop, configuration, version: programVersion, host: .current(), environment: currentEnvironment())
     var failure: AgentError?
     agent.onFailure = { error in
         failure = error
@@ -62,9 +60,7 @@ private func run(
     }
     let signals = try [SIGTERM, SIGINT].map { try SignalWatcher(loop, signal: $0, onSignal: stop) }
     defer { withExtendedLifetime(signals) {} }
-    let input =
-        endsWithInput
-        ? try DescriptorReader(loop, descriptor: dup(STDIN_FILENO), onEnd: stop) : nil
+    let input = endsWithInput ? try DescriptorReader(loop, descriptor: dup(STDIN_FILENO), onEnd: stop) : nil
     defer { withExtendedLifetime(input) {} }
     try agent.start(launcher: [ownExecutable()], endsWithInput: endsWithInput)
     notifier.send(.ready)

@@ -19,9 +19,7 @@ extension CommandSpec {
         options: [.json],
         positionals: [
             PositionalSpec("NAME", "who gets the token; the events show this name"),
-            PositionalSpec(
-                "ROLE", completion: .words(AccessRole.allCases.map(\.rawValue)),
-                "what the token allows"),
+            PositionalSpec("ROLE", completion: .words(AccessRole.allCases.map(\.rawValue)), "what the token allows"),
         ], canFail: false,
         examples: ["glm-agent token alice read": "let Alice read the logs in her browser"])
 }
@@ -36,8 +34,7 @@ private func makeToken(_ invocation: Invocation) throws -> ExitCode {
     }
     // The standard generator takes its bytes from the kernel.
     let token = "glm-" + sha256(bytes: (0..<32).map { _ in UInt8.random(in: 0 ... .max) })
-    let answer = Answer(
-        name: invocation.subject, role: role.rawValue, token: token, sha256: sha256(token))
+    let answer = Answer(name: invocation.subject, role: role.rawValue, token: token, sha256: sha256(token))
     return invocation.show(answer) { _ in
         """
         The token is stored nowhere, so keep it now:

@@ -39,8 +39,7 @@ func showTop(_ invocation: Invocation) throws -> ExitCode {
     control.onWaiting = nil
     while true {
         do {
-            view.draw(
-                TopView(traffic: try control.traffic(), screen: invocation.console.screen).text)
+            view.draw(TopView(traffic: try control.traffic(), screen: invocation.console.screen).text)
         } catch {
             view.draw("glm-agent: \(error)\n")
         }
@@ -92,8 +91,7 @@ struct TopView {
     }
 
     private var groups: [String] {
-        var table = Table(
-            "GROUP", "REQUESTS/S#", "RUNNING#", "WAITING#", "CACHE#", "FIRST TOKEN#", "PER TOKEN#")
+        var table = Table("GROUP", "REQUESTS/S#", "RUNNING#", "WAITING#", "CACHE#", "FIRST TOKEN#", "PER TOKEN#")
         for group in traffic.groups {
             table.add(
                 group.name, number(group.figures.requestsPerSecond, 2), number(group.running, 1),

@@ -10,8 +10,7 @@ import YAML
 private func removeFromNodes(_ invocation: Invocation) throws -> ExitCode {
     let console = invocation.console
     let entries = try invocation.nodeEntries()
-    let (nodes, failures) = try RemoteNode.reach(
-        entries, with: invocation.access.ssh, settles: true)
+    let (nodes, failures) = try RemoteNode.reach(entries, with: invocation.access.ssh, settles: true)
     console.warn(failures.map { "left out: \($0)" })
     guard !nodes.isEmpty else {
         throw CommandFailure("no node answers", whatToDo: RemoteNode.loginAdvice)
@@ -33,14 +32,10 @@ private func removeFromNodes(_ invocation: Invocation) throws -> ExitCode {
     }
     console.show(byNode(steps))
     if invocation.arguments.has(.preview) { return .success }
-    guard
-        try invocation.confirms(
-            "this removes glm-agent from \(counted(nodes.count, "node")); the weights stay")
+    guard try invocation.confirms("this removes glm-agent from \(counted(nodes.count, "node")); the weights stay")
     else { return .failure }
     try invocation.lock.take(on: nodes, for: "uninstall")
-    guard
-        try nodes.surveyedAgain().map(\.survey.configuration?.checksum)
-            == nodes.map(\.survey.configuration?.checksum)
+    guard try nodes.surveyedAgain().map(\.survey.configuration?.checksum) == nodes.map(\.survey.configuration?.checksum)
     else { throw CommandFailure.outdatedPreview }
     if stops {
         let goal = StoppedGoal(group: nil, generations: try invocation.control.status().generations)
@@ -49,28 +44,25 @@ private func removeFromNodes(_ invocation: Invocation) throws -> ExitCode {
         // What an absent node keeps from ending is killed with the unit.
         _ = try invocation.wait(for: goal, within: invocation.waitLimit(), settling: .seconds(1))
     }
-    try nodes.map { try $0.startUninstall() }.values(
-        whatToDo: "Remove the cause, and run this command again.")
+    try nodes.map { try $0.startUninstall() }.values(whatToDo: "Remove the cause, and run this command again.")
     console.out("done: glm-agent is removed from \(nodes.map(\.name).joined(separator: ", "))")
     guard !failures.isEmpty else { return .success }
-    console.complain(
-        "some nodes were left out. Run this command again when they answer, and before the next `apply`"
-    )
+    console.complain("some nodes were left out. Run this command again when they answer, and before the next `apply`")
     return .notReady
 }
 
 /// Refuses to remove only a part of a cluster, or another one than that of the file.
 /// - Returns: whether the cluster can take the order to stop.
-private func checkMembers(_ nodes: [RemoteNode], of entries: [NodeEntry], _ invocation: Invocation)
-    throws -> Bool
-{
+private func checkMembers(_ nodes: [RemoteNode], of entries: [NodeEntry], _ invocation: Invocation) throws -> Bool {
     let advice =
-        "Nothing was changed. To take a node out of a cluster, remove it from the file, and run `glm-agent apply --remove-nodes`."
+        """
+        Nothing was changed. \
+        To take a node out of a cluster, remove it from the file, and run `glm-agent apply --remove-nodes`.
+        """
     guard !invocation.arguments.has(.hosts) else {
         // A node whose agent is down does not tell that it is a member. The cluster of the file may know it.
         let cluster = try? invocation.control.agreedCluster()
-        let members =
-            cluster?.status.leader == nil ? [] : cluster?.state.roster.nodes.map(\.node.name) ?? []
+        let members = cluster?.status.leader == nil ? [] : cluster?.state.roster.nodes.map(\.node.name) ?? []
         for node in nodes {
             guard let file = try? invocation.access.file(),
                 let sign = node.configurationText?.signOfOtherCluster(than: file)
@@ -93,8 +85,7 @@ private func checkMembers(_ nodes: [RemoteNode], of entries: [NodeEntry], _ invo
     }
     guard others.isEmpty else {
         let names = others.map(\.node.name).joined(separator: ", ")
-        throw CommandFailure(
-            "the cluster also has \(names), which the file does not list", whatToDo: advice)
+        throw CommandFailure("the cluster also has \(names), which the file does not list", whatToDo: advice)
     }
     return cluster.status.leader != nil
 }
@@ -111,8 +102,7 @@ extension RemoteNode {
     /// The files that the configuration of this node names, and the key of the node.
     fileprivate var ownFiles: [String] {
         guard let text = configurationText else { return [] }
-        let own =
-            (try? text.nodes())?.first { $0.address == address && $0.name.isSafeName }?.name ?? name
+        let own = (try? text.nodes())?.first { $0.address == address && $0.name.isSafeName }?.name ?? name
         let ofSecret = text.namedPaths["secret_file"].map {
             "/" + $0.split(separator: "/").dropLast().joined(separator: "/")
         }
@@ -132,11 +122,11 @@ extension CommandSpec {
         name: "uninstall", run: removeFromNodes,
         summary: "remove glm-agent from all nodes, but never the weights",
         discussion: """
-            This command stops the deployment. Then it removes the program, its files, keys, state and logs, and restores the host
-            settings. A node that does not answer is left out, and the exit code is then 3.
+            This command stops the deployment. Then it removes the program, its files, keys, state and logs, and
+            restores the host settings. A node that does not answer is left out, and the exit code is then 3.
 
-            --nodes is for nodes that have left their cluster, and gives no order to stop. To take a node out of a cluster, remove it
-            from the file, and run `glm-agent apply --remove-nodes`.
+            --nodes is for nodes that have left their cluster, and gives no order to stop. To take a node out of a
+            cluster, remove it from the file, and run `glm-agent apply --remove-nodes`.
             """,
         options: [.config, .hosts, .ssh, .preview, .yes, .atOnce, .waitLimit],
         ownExitCodes: [.notReady, .noAgent],

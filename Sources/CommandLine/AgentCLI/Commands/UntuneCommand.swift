@@ -1,5 +1,5 @@
-// `glm-agent untune`: restores the host settings that `host_tuning: apply` has changed. `uninstall` runs it on
-// each node. Settings that somebody else has changed since are left as they are.
+// `glm-agent untune`: restores the host settings that `host_tuning: apply` has changed. `uninstall` runs it on each
+// node. Settings that somebody else has changed since are left as they are.
 
 import AgentRuntime
 import Ascend
@@ -16,12 +16,9 @@ extension CommandSpec {
 }
 
 func restoreHost(_ invocation: Invocation) throws -> ExitCode {
-    let configuration = try AgentConfiguration.load(
-        invocation.configurationPath, needsSecret: false)
+    let configuration = try AgentConfiguration.load(invocation.configurationPath, needsSecret: false)
     let tuning = HostTuning(root: configuration.root, stateDirectory: configuration.stateDirectory)
-    let settings =
-        try tuning.putBack().map { RestoredSetting($0.change, $0.outcome) }
-        + removeFirewall(configuration)
+    let settings = try tuning.putBack().map { RestoredSetting($0.change, $0.outcome) } + removeFirewall(configuration)
     struct Report: Encodable { let settings: [RestoredSetting] }
     invocation.show(Report(settings: settings)) { _ in
         settings.map(\.text).text.or("no agent has changed a setting of this host\n")
@@ -32,8 +29,7 @@ func restoreHost(_ invocation: Invocation) throws -> ExitCode {
 private func removeFirewall(_ configuration: AgentConfiguration) throws -> [RestoredSetting] {
     let loop = try Loop()
     defer { loop.close() }
-    let table = FirewallTable(
-        loop, root: configuration.root, stateDirectory: configuration.stateDirectory)
+    let table = FirewallTable(loop, root: configuration.root, stateDirectory: configuration.stateDirectory)
     guard table.isRecorded else { return [] }
     let restored: RestoredSetting = try loop.result { finish in
         table.remove { finish(RestoredSetting(firewallFailure: $0)) }

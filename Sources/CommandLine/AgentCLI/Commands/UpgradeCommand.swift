@@ -7,8 +7,7 @@ import YAML
 
 func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
     var programs = ProgramFiles(invocation, archives: invocation.arguments.positionals)
-    let nodes = try RemoteNode.connect(
-        invocation.nodeEntries(), with: invocation.access.ssh, settles: true)
+    let nodes = try RemoteNode.connect(invocation.nodeEntries(), with: invocation.access.ssh, settles: true)
     try nodes.requireNoLock()
     try invocation.checkIdentity(of: nodes)
     // A rollback would need the old package, which a node does not keep.
@@ -18,13 +17,11 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
         $0[.version].hasPrefix("glm-agent 1.") && $0.survey.isStarted
     }) {
         throw CommandFailure(
-            "nothing was changed, because \(old.name) runs 1.x, whose state 2.x cannot read",
-            whatToDo: upgradeSteps)
+            "nothing was changed, because \(old.name) runs 1.x, whose state 2.x cannot read", whatToDo: upgradeSteps)
     }
     guard packaged.isEmpty else {
         let names = packaged.map(\.name).joined(separator: ", ")
-        invocation.console.outRaw(
-            packaged.map(programs.packageUpgrade).joined(separator: " &&\n") + "\n")
+        invocation.console.outRaw(packaged.map(programs.packageUpgrade).joined(separator: " &&\n") + "\n")
         throw CommandFailure(
             "nothing was changed, because a package owns the program on \(names)",
             whatToDo: "Run the commands above. They upgrade these nodes one after the other. "
@@ -32,14 +29,12 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
     }
     let facts = try nodes.facts(for: nil) { node in
         guard node[.program] == ProgramFiles.program else {
-            throw CommandFailure(
-                "\(node.name) has no \(ProgramFiles.program)", whatToDo: "Use `glm-agent apply`.")
+            throw CommandFailure("\(node.name) has no \(ProgramFiles.program)", whatToDo: "Use `glm-agent apply`.")
         }
         return try programs.files(for: node)
     }
     let changes = try facts.map { try NodeChange($0, wanted: $0.program) }.filter { !$0.isEmpty }
-    let update = try FleetUpdate(
-        invocation, changes, on: nodes, limit: invocation.waitLimit(or: .seconds(120)))
+    let update = try FleetUpdate(invocation, changes, on: nodes, limit: invocation.waitLimit(or: .seconds(120)))
     guard !changes.isEmpty else {
         invocation.console.out("nothing to change on \(counted(nodes.count, "node"))")
         return .success
@@ -62,17 +57,14 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
 extension [RemoteNode] {
     func requireProgram() throws {
         guard let node = first(where: { $0[.program].isEmpty }) else { return }
-        throw CommandFailure(
-            "\(node.name) has no glm-agent", whatToDo: "Run `glm-agent apply` first.")
+        throw CommandFailure("\(node.name) has no glm-agent", whatToDo: "Run `glm-agent apply` first.")
     }
 }
 
 extension OptionSpec {
     static let hosts = OptionSpec(
-        "nodes", value: "A,B,…",
-        "[USER@]HOST[=ADDRESS] of each node (default: as in the file)")
-    static let ssh = OptionSpec(
-        "ssh", value: "COMMAND", "ssh with your options, such as 'ssh -l admin -p 2222'")
+        "nodes", value: "A,B,…", "[USER@]HOST[=ADDRESS] of each node (default: as in the file)")
+    static let ssh = OptionSpec("ssh", value: "COMMAND", "ssh with your options, such as 'ssh -l admin -p 2222'")
     fileprivate static let updating: [OptionSpec] = [
         .hosts, .ssh, .yes, .preview,
         OptionSpec("timeout", value: "DURATION", "how long to wait for each agent (default: 2m)"),

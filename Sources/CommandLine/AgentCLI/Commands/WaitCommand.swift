@@ -37,6 +37,5 @@ func waitForState(_ invocation: Invocation) throws -> ExitCode {
         throw invocation.misuse(unknown("group", group, known: known))
     }
     // Nodes may boot one after the other, so only the time limit ends this wait.
-    return try invocation.wait(
-        for: goal, within: limit, settling: .seconds(2), stallTimeout: limit * 2)
+    return try invocation.wait(for: goal, within: limit, settling: .seconds(2), stallTimeout: limit * 2)
 }

@@ -25,8 +25,7 @@ func copyWeights(_ invocation: Invocation) throws -> ExitCode {
     }
     let entries = try invocation.nodeEntries()
     // The source logs in to the others with the address and the port that their own logins show.
-    let (nodes, failures) = try RemoteNode.reach(
-        entries, with: invocation.access.ssh, mayBeLocal: false)
+    let (nodes, failures) = try RemoteNode.reach(entries, with: invocation.access.ssh, mayBeLocal: false)
     invocation.console.warn(failures)
     guard let source = nodes.first(where: { $0.name == name }) else {
         let known = entries.map(\.name)
@@ -42,8 +41,7 @@ func copyWeights(_ invocation: Invocation) throws -> ExitCode {
             try ($0.deploymentText() ?? $0.configurationText)?.scalar("model_path")
         }.uniqued
         guard named.count == 1 else {
-            throw invocation.misuse(
-                "the nodes name different directories for the weights; choose one with --model")
+            throw invocation.misuse("the nodes name different directories for the weights; choose one with --model")
         }
         return named[0]
     }
@@ -54,7 +52,8 @@ func copyWeights(_ invocation: Invocation) throws -> ExitCode {
 }
 
 extension Invocation {
-    /// `deployed` gives the path in the deployment. The file agent.yaml counts only without an agent, as it may be older.
+    /// `deployed` gives the path in the deployment. The file agent.yaml counts only without an agent, as it may be
+    /// older.
     fileprivate func weightsDirectory(or deployed: () throws -> String?) throws -> String {
         guard let path = try (arguments[.model] ?? deployed()).flatMap(NodePath.init)?.text
         else { throw misuse("name the directory of the weights with --model and an absolute path") }
@@ -65,8 +64,7 @@ extension Invocation {
 extension OptionSpec {
     fileprivate static let sourceNode = OptionSpec(
         "from", value: "NODE", completion: .node, "the node that has the right weights")
-    static let checksum = OptionSpec(
-        "checksum", "compare all bytes of existing files, not only their fingerprints")
+    static let checksum = OptionSpec("checksum", "compare all bytes of existing files, not only their fingerprints")
 }
 
 extension CommandSpec {

@@ -12,8 +12,7 @@ extension OptionSpec {
     static let evidence = OptionSpec(
         "verbose", short: "v", "also show the state of the group, and what the other ranks reported"
     )
-    static let bundle = OptionSpec(
-        "bundle", "write a file for a bug report, with addresses and secrets replaced")
+    static let bundle = OptionSpec("bundle", "write a file for a bug report, with addresses and secrets replaced")
     static let bundleFile = OptionSpec(
         "output", value: "FILE", completion: .file, "the file of --bundle (default: why-GROUP.txt)")
 }

@@ -28,8 +28,7 @@ final class ClusterAccess {
 
     /// A node has its own file. Another machine may have one in the current directory.
     var path: String {
-        let isNode =
-            Files.exists(AgentConfiguration.directory) || Files.exists(defaultControlSocket)
+        let isNode = Files.exists(AgentConfiguration.directory) || Files.exists(defaultControlSocket)
         return setting(.config, or: configurationVariable)
             ?? (!isNode && Files.exists("agent.yaml") ? "agent.yaml" : defaultConfiguration)
     }
@@ -37,8 +36,7 @@ final class ClusterAccess {
     func file() throws -> ConfigurationText {
         guard given != nil || Files.exists(path) else {
             throw CommandFailure(
-                "there is no \(path)", whatToDo: "Name the file of the cluster with --config.",
-                exitCode: .usage)
+                "there is no \(path)", whatToDo: "Name the file of the cluster with --config.", exitCode: .usage)
         }
         return try given ?? ConfigurationText(file: path)
     }
@@ -51,9 +49,7 @@ final class ClusterAccess {
         let text = try? file()
         let socket = (try? text?.path("control_socket")) ?? defaultControlSocket
         let own = try? ConfigurationText(file: defaultConfiguration)
-        let isOtherCluster =
-            socket == defaultControlSocket
-            && text.flatMap { own?.signOfOtherCluster(than: $0) } != nil
+        let isOtherCluster = socket == defaultControlSocket && text.flatMap { own?.signOfOtherCluster(than: $0) } != nil
         if asksOwnAgent, !isOtherCluster,
             (try? text?.nodes())?.contains(where: \.isThisHost) ?? false,
             Files.exists(socket)
@@ -67,7 +63,8 @@ final class ClusterAccess {
         return client
     }()
 
-    /// The first node that answers, so a dead one costs no time. A node that came later may still wait to be added, so a founder is preferred.
+    /// The first node that answers, so a dead one costs no time. A node that came later may still wait to be added, so
+    /// a founder is preferred.
     private func nodeWithAgent() throws -> RemoteNode {
         let file = try file()
         let entries = try file.nodes()
@@ -85,8 +82,7 @@ final class ClusterAccess {
         var failures: [String] = []
         for start in stride(from: 0, to: entries.count, by: 8)
         where !nodes.contains(where: isUsable) {
-            let found = try RemoteNode.reach(
-                Array(entries.dropFirst(start).prefix(8)), with: ssh, until: isFounder)
+            let found = try RemoteNode.reach(Array(entries.dropFirst(start).prefix(8)), with: ssh, until: isFounder)
             nodes += found.nodes
             failures += found.failures.map(\.description)
         }
@@ -120,8 +116,7 @@ struct NodeEntry: Hashable {
     var isThisHost: Bool {
         guard let address, HostFacts.current().owns(address) else { return false }
         return !address.hasPrefix("127.")
-            || (try? ConfigurationText(file: defaultConfiguration).value("node")?.scalarText)
-                == name
+            || (try? ConfigurationText(file: defaultConfiguration).value("node")?.scalarText) == name
     }
 
     /// The name comes first, because the user's own ssh knows its settings and its host key by that.

@@ -45,15 +45,12 @@ struct ControlClient {
     }
 
     func post<Answer: Decodable>(_ path: String, _ body: some Encodable) throws -> Answer {
-        try ask(
-            ControlRequest(
-                path: path, body: body.json.compact, timeoutSeconds: orderTimeout.inSeconds))
+        try ask(ControlRequest(path: path, body: body.json.compact, timeoutSeconds: orderTimeout.inSeconds))
     }
 
     /// Passes on a streamed text until the agent ends it. `onBegin` is called once the agent has accepted the request.
     func stream(
-        _ path: String, onBegin: @escaping (StreamHead) -> Void = { _ in },
-        onText: @escaping (String) -> Void
+        _ path: String, onBegin: @escaping (StreamHead) -> Void = { _ in }, onText: @escaping (String) -> Void
     ) throws {
         try transfer(ControlRequest(path: path), onBegin: onBegin, onText: onText)
     }
@@ -66,9 +63,7 @@ struct ControlClient {
     }
 
     /// The answer that follows lines of progress.
-    func last<Answer: Decodable>(_ path: String, onProgress: @escaping (String) -> Void) throws
-        -> Answer
-    {
+    func last<Answer: Decodable>(_ path: String, onProgress: @escaping (String) -> Void) throws -> Answer {
         var last = ""
         try lines(path) { line in
             last = line
@@ -133,13 +128,11 @@ struct ControlClient {
 
     /// Runs one transfer to its end. The functions are not called if the agent refuses the request.
     func transfer(
-        _ asked: ControlRequest, onBegin: @escaping (StreamHead) -> Void,
-        onText: @escaping (String) -> Void
+        _ asked: ControlRequest, onBegin: @escaping (StreamHead) -> Void, onText: @escaping (String) -> Void
     ) throws {
         if let relay { return try relay.transfer(asked, onBegin: onBegin, onText: onText) }
         var request = HTTPClientRequest(
-            asked.body == nil ? .get : .post, base + asked.path,
-            timeout: asked.timeoutSeconds.map { .seconds($0) })
+            asked.body == nil ? .get : .post, base + asked.path, timeout: asked.timeoutSeconds.map { .seconds($0) })
         if let body = asked.body {
             request.body = Array(body.utf8)
             request.headers.append("Content-Type", "application/json")
@@ -222,8 +215,10 @@ struct ControlClient {
         return CommandFailure(
             "no agent answers at \(socket): \(reason)",
             whatToDo:
-                "On a node, start it (`systemctl start glm-agent`, or `glm-agent run`), or name its socket with --socket PATH. "
-                + "`glm-agent check` shows what keeps it from starting. On another machine, name the cluster with --config FILE.",
+                "On a node, start it (`systemctl start glm-agent`, or `glm-agent run`), "
+                + "or name its socket with --socket PATH. "
+                + "`glm-agent check` shows what keeps it from starting. "
+                + "On another machine, name the cluster with --config FILE.",
             exitCode: .noAgent, request: .unanswered)
     }
 }

@@ -1,5 +1,6 @@
-// The control API from a machine that is no node. One ssh connection runs `glm-agent relay` on a node. Requests and replies are lines of
-// JSON on its standard input and output. So this needs no forwarding of ports, which hardened hosts forbid, and it works with sudo.
+// The control API from a machine that is no node. One ssh connection runs `glm-agent relay` on a node. Requests and
+// replies are lines of JSON on its standard input and output. So this needs no forwarding of ports, which hardened
+// hosts forbid, and it works with sudo.
 
 import Engines
 import Base
@@ -48,9 +49,7 @@ final class ControlRelay {
 
     var node: RemoteNode { get throws { try connected().node } }
 
-    func transfer(
-        _ request: ControlRequest, onBegin: (StreamHead) -> Void, onText: (String) -> Void
-    ) throws {
+    func transfer(_ request: ControlRequest, onBegin: (StreamHead) -> Void, onText: (String) -> Void) throws {
         var request = request
         request.author = operatorName
         // A question can be repeated, but an order may have been carried out.
@@ -59,9 +58,7 @@ final class ControlRelay {
             var hasBegun = false
             let line = Array((request.json.compact + "\n").utf8)
             _ = send(link.descriptor, line, line.count, Int32(MSG_NOSIGNAL))
-            var (lines, bytes) = (
-                LineBuffer(limitBytes: 64 << 20), [UInt8](repeating: 0, count: 1 << 16)
-            )
+            var (lines, bytes) = (LineBuffer(limitBytes: 64 << 20), [UInt8](repeating: 0, count: 1 << 16))
             while hasReply(on: link, to: request),
                 case let count = read(link.descriptor, &bytes, bytes.count),
                 count > 0 || count < 0 && errno == EINTR
@@ -107,18 +104,14 @@ final class ControlRelay {
         disconnect()
         let node = try findNode()
         var ends: [Int32] = [0, 0]
-        guard
-            socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0
-        else {
+        guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
             throw UVError(errno: errno, operation: "connect to", subject: node.name)
         }
         defer { close(ends[1]) }
         let command = "exec \(node.ssh) \(shellLine([node.asRoot([node[.program], "relay"])]))"
         let ssh = ChildSpecification(
-            executable: "sh", arguments: ["-c", command],
-            descriptors: [.inherit(ends[1]), .inherit(ends[1]), .null])
-        let new = Link(
-            node: node, ssh: try ChildProcess(node.loop, ssh) { _ in }, descriptor: ends[0])
+            executable: "sh", arguments: ["-c", command], descriptors: [.inherit(ends[1]), .inherit(ends[1]), .null])
+        let new = Link(node: node, ssh: try ChildProcess(node.loop, ssh) { _ in }, descriptor: ends[0])
         (link, isNew) = (new, true)
         return new
     }
@@ -134,8 +127,7 @@ extension CommandFailure {
     fileprivate func on(_ node: String) -> CommandFailure {
         if exitCode == .success { return CommandFailure(reason) }
         return exitCode == .noAgent
-            ? CommandFailure(
-                "\(node): \(reason)", whatToDo: whatToDo, exitCode: exitCode, request: request)
+            ? CommandFailure("\(node): \(reason)", whatToDo: whatToDo, exitCode: exitCode, request: request)
             : self
     }
 }

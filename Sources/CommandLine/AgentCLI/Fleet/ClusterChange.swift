@@ -1,5 +1,5 @@
-// `glm-agent apply` with a whole agent.yaml. It gathers the facts, shows the plan, and asks once. Then it takes the lock, and
-// checks that the facts still hold.
+// `glm-agent apply` with a whole agent.yaml. It gathers the facts, shows the plan, and asks once. Then it takes the
+// lock, and checks that the facts still hold.
 
 import AgentRuntime
 import Ascend
@@ -31,16 +31,13 @@ struct ClusterChange {
         self.source = source
         self.invocation = invocation
         file = ClusterFile(
-            shared: try SharedConfiguration(
-                local: ConfigurationText(source.text, origin: source.path)), whole: whole)
-        programs = ProgramFiles(
-            invocation, archives: Array(invocation.arguments.positionals.dropFirst()))
+            shared: try SharedConfiguration(local: ConfigurationText(source.text, origin: source.path)), whole: whole)
+        programs = ProgramFiles(invocation, archives: Array(invocation.arguments.positionals.dropFirst()))
     }
 
     /// `earlier` are the facts of a first plan that has only started the agents.
     mutating func run(after earlier: FleetFacts? = nil) throws -> ExitCode {
-        let found = try RemoteNode.reach(
-            file.shared.text.nodes(), with: invocation.access.ssh, settles: true)
+        let found = try RemoteNode.reach(file.shared.text.nodes(), with: invocation.access.ssh, settles: true)
         nodes = found.nodes
         if earlier == nil { try nodes.requireNoLock() }
         var facts = try gather()
@@ -76,8 +73,7 @@ struct ClusterChange {
         defer { self.programs = programs }
         let facts = try nodes.facts(for: file.shared.text, in: cluster) { node in
             let files = try node.survey.needsProgram ? programs.files(for: node) : [:]
-            let createsContainers =
-                needsRuntime && !node[.runtime].isEmpty && !node[.runtime].hasSuffix("/docker")
+            let createsContainers = needsRuntime && !node[.runtime].isEmpty && !node[.runtime].hasSuffix("/docker")
             return files.merging(createsContainers ? ProgramFiles.rightsForContainers : [:]) { $1 }
         }
         return FleetFacts(nodes: facts, cluster: cluster)
@@ -95,7 +91,8 @@ struct ClusterChange {
 
     // MARK: - The question
 
-    /// The leader previews such a change itself, and it needs a yes only if it interrupts the service or undoes a revision.
+    /// The leader previews such a change itself, and it needs a yes only if it interrupts the service or undoes a
+    /// revision.
     private func changeDeployment(_ plan: FleetPlan) throws -> ExitCode {
 
         let run = try FleetRun(plan, on: nodes, invocation)
@@ -124,8 +121,7 @@ struct ClusterChange {
             }
             code = try run.perform(.awaitGroups)
         }
-        guard code == .success, !arguments.has(.preview), !plan.changes.isEmpty,
-            let refresh = plan.steps.last
+        guard code == .success, !arguments.has(.preview), !plan.changes.isEmpty, let refresh = plan.steps.last
         else { return code }
         try invocation.lock.take(on: nodes, for: arguments.command.name)
         return try run.perform(refresh)
@@ -133,8 +129,7 @@ struct ClusterChange {
 
     private func changeAll(_ plan: FleetPlan) throws -> ExitCode {
         guard !invocation.isJSON else {
-            throw invocation.misuse(
-                "the nodes would change too, and --json describes only the deployment")
+            throw invocation.misuse("the nodes would change too, and --json describes only the deployment")
         }
         let cluster = plan.facts.cluster
         if cluster != nil { try invocation.checkNeeds(of: source) }
@@ -178,9 +173,7 @@ struct ClusterChange {
         if file.isSafeToTry {
             try FleetDoctor(plan, on: nodes, invocation).showObstacles(hasPreflight: false)
         } else {
-            console.out(
-                "the nodes were not examined for this file. To do so: glm-agent doctor \(file.path)"
-            )
+            console.out("the nodes were not examined for this file. To do so: glm-agent doctor \(file.path)")
         }
     }
 
@@ -196,12 +189,10 @@ struct ClusterChange {
             try FleetPlan(file, facts, newSecret: .randomKey()).steps == plan.steps
         else { throw CommandFailure.outdatedPreview }
         // Without a leader, the lease of a maintenance cannot end.
-        guard let status = facts.cluster?.status, status.leader != nil,
-            status.maintenance?.isRunning == true
+        guard let status = facts.cluster?.status, status.leader != nil, status.maintenance?.isRunning == true
         else { return }
         throw CommandFailure(
-            "nothing was done: a maintenance runs",
-            whatToDo: "Wait for it, or end it: glm-agent maintain --cancel")
+            "nothing was done: a maintenance runs", whatToDo: "Wait for it, or end it: glm-agent maintain --cancel")
     }
 
     private func showRequest() throws {
@@ -259,15 +250,14 @@ extension Invocation {
 }
 
 extension ClusterFile {
-    /// Whether the nodes may check this file before the yes. It must hold no key, and the check must run no code of its choice.
+    /// Whether the nodes may check this file before the yes. It must hold no key, and the check must run no code of its
+    /// choice.
     var isSafeToTry: Bool {
         let texts = [shared.text.lines.text, shared.profile?.text ?? ""]
         guard texts.allSatisfy({ configurationWithoutSecrets($0) == $0 }),
             let published = ProfileCatalog.published.first
         else { return false }
-        let engine =
-            deployment.engine.image.map { EngineKind.container(ContainerImage(name: $0.name)) }
-            ?? .sglang
+        let engine = deployment.engine.image.map { EngineKind.container(ContainerImage(name: $0.name)) } ?? .sglang
         let plain = Deployment(
             profile: deployment.profile.routerKeyFile.map(published.demandingKey) ?? published,
             modelPath: deployment.modelPath, engine: engine)

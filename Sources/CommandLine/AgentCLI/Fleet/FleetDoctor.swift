@@ -29,8 +29,7 @@ struct FleetDoctor {
 
     func examine(hasPreflight: Bool) throws -> ClusterExamination {
         invocation.console.complain("examining \(counted(nodes.count, "node")) through ssh")
-        var programs = ProgramFiles(
-            invocation, archives: Array(invocation.arguments.positionals.dropFirst()))
+        var programs = ProgramFiles(invocation, archives: Array(invocation.arguments.positionals.dropFirst()))
         var dialogues: [NodeID: NodeDialogue] = [:]
         defer { for dialogue in dialogues.values { dialogue.end() } }
         for node in nodes {
@@ -61,8 +60,7 @@ struct FleetDoctor {
         if let program {
             let stage = invocation.lock.stage + "-doctor"
             path = "\(stage)/glm-agent"
-            dialogue.send(
-                "make_trial_stage \(stage)\nput \(path) 755 \(program.bytes.count)\n".utf8)
+            dialogue.send("make_trial_stage \(stage)\nput \(path) 755 \(program.bytes.count)\n".utf8)
             dialogue.send(program.bytes)
         }
         let subject = Subject(
@@ -92,14 +90,12 @@ extension FleetDoctor {
 
 extension CommandSpec {
     static let examineNode = CommandSpec(
-        name: "examine", run: answerQuestions,
-        summary: "answer the questions of `doctor FILE` on a node")
+        name: "examine", run: answerQuestions, summary: "answer the questions of `doctor FILE` on a node")
 }
 
 private func answerQuestions(_ invocation: Invocation) throws -> ExitCode {
     let subject = try FleetDoctor.Subject(json: JSONValue(parsing: readLine() ?? ""))
-    var configuration = try AgentConfiguration(
-        text: subject.configuration, profile: Array(subject.profile.utf8))
+    var configuration = try AgentConfiguration(text: subject.configuration, profile: Array(subject.profile.utf8))
     configuration.ownNode = NodeID(subject.node)
     let loop = try Loop()
     defer { loop.close() }

@@ -45,8 +45,7 @@ struct NodeFacts {
         self.files = files
         present = files[defaultConfiguration].map { file in
             let text = ConfigurationText(file.text, origin: "\(name):\(defaultConfiguration)")
-            return SharedConfiguration(
-                text: text, named: text.namedPaths.compactMapValues { files[$0] })
+            return SharedConfiguration(text: text, named: text.namedPaths.compactMapValues { files[$0] })
         }
         allowance = present?.allowance
     }
@@ -99,8 +98,7 @@ struct FleetFacts {
         func checksums(_ facts: FleetFacts) -> [[String: String]] {
             facts.nodes.map { $0.files.mapValues(\.checksum) }
         }
-        guard nodes.map(\.name) == other.nodes.map(\.name), checksums(self) == checksums(other)
-        else { return false }
+        guard nodes.map(\.name) == other.nodes.map(\.name), checksums(self) == checksums(other) else { return false }
         return cluster?.state.revision == other.cluster?.state.revision
             && cluster?.state.roster.nodes == other.cluster?.state.roster.nodes
     }
@@ -125,29 +123,26 @@ struct FleetFacts {
         let secret = wanted.secret ?? commonest?.members.first?.file
         let others = secrets.filter { $0.file.key != secret?.key }.map(\.node).uniqued
         guard others.isEmpty else {
-            let reference =
-                wanted.secret == nil ? "on the other nodes" : "beside \(wanted.text.origin)"
+            let reference = wanted.secret == nil ? "on the other nodes" : "beside \(wanted.text.origin)"
             throw CommandFailure(
-                otherCluster: others,
-                "the secret is different on \(others.joined(separator: ", ")) than \(reference)")
+                otherCluster: others, "the secret is different on \(others.joined(separator: ", ")) than \(reference)")
         }
         for node in nodes where node.health?.hasMajority == true {
             guard let cluster, !cluster.state.roster.contains(NodeID(node.name)) else { continue }
             throw CommandFailure(
-                otherCluster: [node.name],
-                "it has a leader, and \(cluster.status.node) does not know it")
+                otherCluster: [node.name], "it has a leader, and \(cluster.status.node) does not know it")
         }
         return secret
     }
 }
 
 extension ConfigurationText {
-    /// Why this text of a node is not of the cluster of the operator's file. A node without an ID takes that of the file.
+    /// Why this text of a node is not of the cluster of the operator's file. A node without an ID takes that of the
+    /// file.
     func signOfOtherCluster(than file: ConfigurationText) -> String? {
         for field in ["cluster", "cluster_id"] {
             guard let own = scalar(field), own != file.scalar(field) else { continue }
-            return
-                "it has `\(field): \(own.printable)`, and \(file.origin) has \(file.scalar(field) ?? "no such line")"
+            return "it has `\(field): \(own.printable)`, and \(file.origin) has \(file.scalar(field) ?? "no such line")"
         }
         return nil
     }
@@ -158,7 +153,10 @@ extension CommandFailure {
         self.init(
             "\(nodes.joined(separator: ", ")) \(nodes.count == 1 ? "belongs" : "belong") to another cluster: \(sign)",
             whatToDo:
-                "Nothing was changed there. Check that the file is the right one, and the newest. To move a node, first remove it with the file of its own cluster.",
+                """
+                Nothing was changed there. Check that the file is the right one, and the newest. \
+                To move a node, first remove it with the file of its own cluster.
+                """,
             exitCode: exitCode)
     }
 }
@@ -171,11 +169,9 @@ extension [RemoteNode] {
     ) throws -> [NodeFacts] {
         let asked = try map { node in
             let program = try program(node)
-            let texts = [node.configurationText, wanted?.adapted(to: node.configurationText)]
-                .compactMap { $0 }
+            let texts = [node.configurationText, wanted?.adapted(to: node.configurationText)].compactMap { $0 }
             let paths: [String] =
-                ([ApplyRecord.path] + texts.flatMap { [$0.identityPath] + $0.namedPaths.values }
-                + program.keys).uniqued
+                ([ApplyRecord.path] + texts.flatMap { [$0.identityPath] + $0.namedPaths.values } + program.keys).uniqued
             let isStranger = cluster?.state.roster.contains(NodeID(node.name)) == false
             let asksHealth = isStranger || !node.survey.isStarted
             return (
@@ -192,8 +188,7 @@ extension [RemoteNode] {
             }
             files[defaultConfiguration] = node.survey.configuration
             var facts = NodeFacts(node.name, address: node.address, node.survey, files: files)
-            facts.health = lines.dropFirst(asked.paths.count).first.flatMap { Int($0) }.flatMap(
-                RemoteNode.Health.init)
+            facts.health = lines.dropFirst(asked.paths.count).first.flatMap { Int($0) }.flatMap(RemoteNode.Health.init)
             facts.program = asked.program
             return facts
         }

@@ -1,5 +1,5 @@
-// One change at a time. The lock is on the nodes themselves, so a cluster needs no leader for it. An ssh connection holds it.
-// It ends with the command, or a minute after the last sign of life from this machine.
+// One change at a time. The lock is on the nodes themselves, so a cluster needs no leader for it. An ssh connection
+// holds it. It ends with the command, or a minute after the last sign of life from this machine.
 
 import Base
 import EventLoop
@@ -10,7 +10,8 @@ final class FleetLock {
     /// Weights are copied while `apply` waits for them, so they have a lock of their own.
     enum Subject: String { case change, weights }
 
-    /// Where this command puts new files on a node. The end of the lock removes it. Hardened hosts run no program from /tmp.
+    /// Where this command puts new files on a node. The end of the lock removes it. Hardened hosts run no program from
+    /// /tmp.
     let stage = "/usr/local/lib/glm-agent-stage-\(UInt32.random(in: 0...UInt32.max))"
     private var holds: [(node: RemoteNode, job: ShellJob)] = []
 
@@ -19,8 +20,7 @@ final class FleetLock {
         let open = nodes.filter { node in !holds.contains { $0.node.name == node.name } }.sorted {
             $0.name < $1.name
         }
-        let holder =
-            "`glm-agent \(command)` of \(operatorName) (process \(getpid())), since \(currentWallTime())"
+        let holder = "`glm-agent \(command)` of \(operatorName) (process \(getpid())), since \(currentWallTime())"
         let call = shellLine(["hold_lock", subject.rawValue, holder.printable, stage]) + "\n"
         // If two commands begin together, the first node lets one of them go on.
         for part in [open.prefix(1), open.dropFirst()] {
@@ -51,15 +51,16 @@ final class FleetLock {
         let lost = holds.filter(\.job.hasEnded).map(\.node.name)
         guard lost.count * 2 > holds.count else { return }
         throw CommandFailure(
-            "this command has lost its lock on \(lost.joined(separator: ", "))",
-            whatToDo: "Run it again to continue.")
+            "this command has lost its lock on \(lost.joined(separator: ", "))", whatToDo: "Run it again to continue.")
     }
 
     static func refusal(holder: String, on node: String) -> CommandFailure {
         CommandFailure(
             "another change runs: \(node) is locked by \(holder)",
             whatToDo:
-                "Nothing was changed. Wait for that command, or end it. The lock of a dead command ends within a minute.",
+                """
+                Nothing was changed. Wait for that command, or end it. The lock of a dead command ends within a minute.
+                """,
             request: .refused)
     }
 }

@@ -1,5 +1,6 @@
-// The steps that make the cluster what a file says. The plan is a pure function: the preview prints it, and `FleetRun` performs it.
-// Each step follows from what differs. So after an interruption, the same file continues, and the earlier file goes back.
+// The steps that make the cluster what a file says. The plan is a pure function: the preview prints it, and `FleetRun`
+// performs it. Each step follows from what differs. So after an interruption, the same file continues, and the earlier
+// file goes back.
 
 import AgentRuntime
 import Base
@@ -98,8 +99,7 @@ struct FleetPlan {
             facts[name] != nil || cluster.map { $0.status.absence(of: name) == nil } == true
         }
         let profile = file.deployment.profile
-        let least = profile.scaled(
-            to: [.prefill: 1, .decode: 1, .mixed: 1].filter { profile.role($0.key) != nil })
+        let least = profile.scaled(to: [.prefill: 1, .decode: 1, .mixed: 1].filter { profile.role($0.key) != nil })
         return usable.count < least.nodesNeeded
     }
 
@@ -119,8 +119,7 @@ struct FleetPlan {
         return state.current.filter { router in
             guard router.role == .router, let node = router.nodes.first,
                 let old = facts[node.name]?.present?.apiKey,
-                state.deployment(ofRevision: router.revision)?.profile.routerKeyFile
-                    == target.profile.routerKeyFile
+                state.deployment(ofRevision: router.revision)?.profile.routerKeyFile == target.profile.routerKeyFile
             else { return false }
             let launched = router.launchedAt.map { Int($0.millisecondsSinceEpoch / 1000) }
             return old.key != apiKey.key || old.changed > launched ?? .max
@@ -135,22 +134,21 @@ struct FleetPlan {
             }
     }
 
-    /// The nodes that need something which this run cannot give them. A change of the deployment reaches a member without a login.
+    /// The nodes that need something which this run cannot give them. A change of the deployment reaches a member
+    /// without a login.
     var leftOut: [LoginFailure] {
         guard isOnlyDeployment, !facts.nodes.isEmpty, let status = cluster?.status else {
             return facts.silent
         }
         guard status.members.allSatisfy({ $0.fileDifferences == nil }) else { return facts.silent }
-        let alive = status.members.filter { $0.state == .alive }.map(
-            \.node)
+        let alive = status.members.filter { $0.state == .alive }.map(\.node)
         return facts.silent.filter { !alive.contains($0.node) }
     }
 
     // MARK: - The steps
 
     private func planSteps() -> [Step] {
-        let rosterSteps =
-            gone.map(Step.forget)
+        let rosterSteps = gone.map(Step.forget)
         let fileSteps = Self.steps(for: changes.filter { !$0.isRefresh })
         var steps: [Step] = fileSteps.isEmpty ? [] : [.stageFiles]
         // The new files hide why the roster must change. But without a leader, they may be what brings one back.
@@ -175,7 +173,8 @@ struct FleetPlan {
         return steps + (refreshed.isEmpty ? [] : [.refreshFiles(refreshed)])
     }
 
-    /// New agents start together, because they need each other for a majority. Of the others, those that can go back are first.
+    /// New agents start together, because they need each other for a majority. Of the others, those that can go back
+    /// are first.
     static func steps(for changes: [NodeChange]) -> [Step] {
         let new = changes.filter { $0.starts && !$0.restarts }.map(\.node.name)
         let others = changes.filter { !new.contains($0.node.name) }
@@ -196,8 +195,7 @@ struct FleetPlan {
             case .deploy:
                 [.apply(target, strategy)] + draining.map { .cordon($0, .drain, strategy) }
             case .drain(let nodes): nodes.map { .cordon($0, .drain, strategy) }
-            case .stageFiles, .startAgents, .changeFiles, .planAgain, .awaitGroups, .remove,
-                .refreshFiles:
+            case .stageFiles, .startAgents, .changeFiles, .planAgain, .awaitGroups, .remove, .refreshFiles:
                 []
             }
         }.filter { !$0.isEmpty }[...]
@@ -215,16 +213,14 @@ struct FleetPlan {
         // The cluster would keep a mistyped address of a new node.
         for failure in facts.silent
         where failure.isOtherHost && cluster?.state.roster.contains(NodeID(failure.node)) != true {
-            throw file.error(
-                "nodes", "\(failure); correct the address, or give the node a field `ssh`")
+            throw file.error("nodes", "\(failure); correct the address, or give the node a field `ssh`")
         }
         guard facts.installed.isEmpty, facts.nodes.count * 2 <= members.count else { return }
         let lines =
             ["only \(facts.nodes.count) of \(counted(members.count, "node")) answer"]
             + facts.silent.map(\.description)
         throw CommandFailure(
-            lines.joined(separator: "\n  "),
-            whatToDo: "Nothing was changed. " + RemoteNode.loginAdvice)
+            lines.joined(separator: "\n  "), whatToDo: "Nothing was changed. " + RemoteNode.loginAdvice)
     }
 
     private func checkRoster() throws {
@@ -233,17 +229,22 @@ struct FleetPlan {
         if let node = cluster.revoked.first(where: members.map(\.node).contains) {
             throw file.error(
                 "nodes",
-                "\(node) is revoked; remove it from the file, or bring it back with `glm-agent members join-token \(node)`"
+                """
+                \(node) is revoked; remove it from the file, \
+                or bring it back with `glm-agent members join-token \(node)`
+                """
             )
         }
         for old in leaving {
             // Another machine may take the address of one that is gone.
-            let keepsAddress =
-                draining.contains(old.node) && members.map(\.address).contains(old.address)
+            let keepsAddress = draining.contains(old.node) && members.map(\.address).contains(old.address)
             guard keepsAddress || members.map(\.node).contains(old.node) else { continue }
             throw file.error(
                 "nodes",
-                "the cluster knows \(old.node) at \(old.address), with another name, address or super pod; apply the file without this node first"
+                """
+                the cluster knows \(old.node) at \(old.address), with another name, address or super pod; \
+                apply the file without this node first
+                """
             )
         }
         // A reinstalled voter has lost its key, and only a majority can accept the new one.
@@ -257,7 +258,10 @@ struct FleetPlan {
         throw CommandFailure(
             "\(status.node) belongs to a cluster whose voters \(lost.joined(separator: ", ")) have lost their files",
             whatToDo:
-                "Nothing was changed. To begin anew, run `glm-agent uninstall` first. To keep the cluster, see `glm-agent recover --help`."
+                """
+                Nothing was changed. To begin anew, run `glm-agent uninstall` first. \
+                To keep the cluster, see `glm-agent recover --help`.
+                """
         )
     }
 }

@@ -41,8 +41,7 @@ final class FleetRun {
         defer { update.removeStages() }
         var isComplete = false
         defer {
-            let changesKey =
-                !plan.staleRouters.isEmpty || plan.changes.contains(where: \.replacesKey)
+            let changesKey = !plan.staleRouters.isEmpty || plan.changes.contains(where: \.replacesKey)
             if changesKey, !isComplete {
                 console.warn([
                     "a router may still take the old API key, until this command ends with `done`"
@@ -51,17 +50,13 @@ final class FleetRun {
         }
         for (index, step) in plan.steps.enumerated() {
             try invocation.lock.check()
-            console.out(
-                "step \(index + 1) of \(plan.steps.count): \(FleetPlanView(plan: plan).text(of: step))"
-            )
+            console.out("step \(index + 1) of \(plan.steps.count): \(FleetPlanView(plan: plan).text(of: step))")
             let code = try perform(step)
             guard code == .success else { return code }
         }
         isComplete = plan.leftOut.isEmpty
         if leavesFiles { return .notReady }
-        if waits, isComplete, !plan.keepsFallback, plan.steps.last != .planAgain,
-            try !hasExceptions()
-        {
+        if waits, isComplete, !plan.keepsFallback, plan.steps.last != .planAgain, try !hasExceptions() {
             console.out("done: the cluster is as \(plan.file.path) says")
         }
         return .success
@@ -137,7 +132,8 @@ final class FleetRun {
         console.out("\(node): removed")
     }
 
-    /// The file does not list this node any more. So two nodes must agree on its login, and it must show that it is ours.
+    /// The file does not list this node any more. So two nodes must agree on its login, and it must show that it is
+    /// ours.
     private func reach(leaving node: NodeID) throws -> RemoteNode? {
         func entry(in facts: NodeFacts) -> NodeEntry? {
             (try? facts.present?.text.nodes())?.first { $0.name == node.name }
@@ -171,8 +167,7 @@ final class FleetRun {
                 "the login of \(node) leads to \(staying.node), which stays",
                 whatToDo: "Check `glm-agent members` on several nodes.")
         }
-        try FleetFacts(nodes: plan.facts.nodes + [host].facts(for: nil)).checkIdentity(
-            plan.file.shared)
+        try FleetFacts(nodes: plan.facts.nodes + [host].facts(for: nil)).checkIdentity(plan.file.shared)
         return host
     }
 
@@ -194,9 +189,9 @@ final class FleetRun {
         try handOver()
         try awaitScripts()
         let result = Result {
-            try invocation.apply(plan.target, basedOn: cluster?.state, lock: invocation.lock.check)
-            {
-                // A group would start again on its cordoned node, whose old file may forbid that. The old deployment may not allow the drain.
+            try invocation.apply(plan.target, basedOn: cluster?.state, lock: invocation.lock.check) {
+                // A group would start again on its cordoned node, whose old file may forbid that. The old deployment
+                // may not allow the drain.
                 try self.give("/v1/drain", self.plan.draining)
             }
         }
@@ -251,11 +246,9 @@ final class FleetRun {
 
     /// Raft changes one voter at a time, so an order may have to wait for the one before it.
     private func order(
-        _ order: MembersBody.Order, _ node: NodeID, address: String? = nil, superPod: String? = nil,
-        force: Bool? = nil
+        _ order: MembersBody.Order, _ node: NodeID, address: String? = nil, superPod: String? = nil, force: Bool? = nil
     ) throws {
-        let body = MembersBody(
-            order: order, node: node.name, address: address, superPod: superPod, force: force)
+        let body = MembersBody(order: order, node: node.name, address: address, superPod: superPod, force: force)
         let _: OrderAnswer = try patiently(for: Self.patience) {
             try control.post("/v1/members", body)
         }
@@ -280,9 +273,7 @@ final class FleetRun {
         let _: OrderAnswer = try patiently {
             try control.post(
                 path,
-                OrderBody(
-                    nodes: nodes.map(\.name), noBorrow: invocation.arguments.has(.noBorrow),
-                    interrupt: true))
+                OrderBody(nodes: nodes.map(\.name), noBorrow: invocation.arguments.has(.noBorrow), interrupt: true))
         }
     }
 }

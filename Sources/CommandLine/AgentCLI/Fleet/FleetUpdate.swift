@@ -19,10 +19,7 @@ final class FleetUpdate {
     private var console: Console { invocation.console }
     private var stage: String { invocation.lock.stage }
 
-    init(
-        _ invocation: Invocation, _ changes: [NodeChange], on nodes: [RemoteNode],
-        limit: Duration? = nil
-    ) throws {
+    init(_ invocation: Invocation, _ changes: [NodeChange], on nodes: [RemoteNode], limit: Duration? = nil) throws {
         self.invocation = invocation
         self.nodes = nodes
         targets = changes.compactMap { change in
@@ -31,7 +28,8 @@ final class FleetUpdate {
         self.limit = try limit ?? min(invocation.waitLimit(), .seconds(120))
     }
 
-    /// Tries the program and the file on each node, and shows what will change there. `endpoint` must be a free address.
+    /// Tries the program and the file on each node, and shows what will change there. `endpoint` must be a free
+    /// address.
     func tryAndShow(checksFile: Bool = true, endpoint: String? = nil) throws {
         guard !targets.isEmpty else { return }
         console.out("checking \(counted(targets.count, "node"))")
@@ -49,15 +47,12 @@ final class FleetUpdate {
         let steps = zip(targets, reports).map { target, report in
             let lines = report.split(separator: "\n")
             return (
-                target.host.name,
-                target.change.steps(version: lines.first ?? "") + lines.dropFirst().map(\.printable)
+                target.host.name, target.change.steps(version: lines.first ?? "") + lines.dropFirst().map(\.printable)
             )
         }
         console.show(byNode(steps))
         if !checksFile {
-            console.out(
-                "the file has keys or settings of your own, so the nodes check it only after your yes"
-            )
+            console.out("the file has keys or settings of your own, so the nodes check it only after your yes")
         }
     }
 
@@ -69,18 +64,14 @@ final class FleetUpdate {
             try targets.filter { names.contains($0.host.name) }.map {
                 try install($1, on: $0, expecting: .answers)
             }
-            .values(
-                whatToDo:
-                    "The agent does not start there. Remove the cause, and run this command again.")
+            .values(whatToDo: "The agent does not start there. Remove the cause, and run this command again.")
         case .changeFiles(let name):
             for (host, change) in targets where host.name == name { try replace(change, on: host) }
         case .refreshFiles(let names):
             try targets.filter { names.contains($0.host.name) }.map { host, change in
                 try host.start(
-                    script: change.stageScript(in: stage)
-                        + (shellLine(["refresh", stage] + change.paths) + "\n").utf8)
-            }.values(
-                whatToDo: "Only the copy of the file is missing there. Run this command again.")
+                    script: change.stageScript(in: stage) + (shellLine(["refresh", stage] + change.paths) + "\n").utf8)
+            }.values(whatToDo: "Only the copy of the file is missing there. Run this command again.")
         default: return false
         }
         return true
@@ -94,10 +85,7 @@ final class FleetUpdate {
         .values(whatToDo: "Nothing was changed.")
         // The first line is the version.
         let warnings = zip(staged, reports).map { target, report in
-            (
-                name: target.host.name,
-                lines: report.split(separator: "\n").dropFirst().map(\.printable)
-            )
+            (name: target.host.name, lines: report.split(separator: "\n").dropFirst().map(\.printable))
         }
         console.show(byNode(warnings.filter { !$0.lines.isEmpty }))
         try record()
@@ -139,8 +127,7 @@ final class FleetUpdate {
                     "`glm-agent why GROUP` shows the cause. Run this command again to continue.")
         }
         console.out("\(host.name): done")
-        rollbackCalls.append(
-            (host, change.installation(of: "old", in: stage, expecting: health, within: limit)))
+        rollbackCalls.append((host, change.installation(of: "old", in: stage, expecting: health, within: limit)))
     }
 
     /// Rolls back the earlier nodes, but only if the failed node has shown that the old files still work.
@@ -159,17 +146,18 @@ final class FleetUpdate {
         console.out("\(job.subject): has its old files again")
         if !rollbackCalls.isEmpty, targets.contains(where: \.change.replacesKey) {
             return CommandFailure(
-                "the agent of \(job.subject) did not come back. The nodes before it keep the new files, because these have the new API key",
+                """
+                the agent of \(job.subject) did not come back. \
+                The nodes before it keep the new files, because these have the new API key
+                """,
                 whatToDo: advice)
         }
         for (host, call) in rollbackCalls.reversed() {
-            try [host.start(call)].values(
-                whatToDo: "This node could not go back to its old files. " + advice)
+            try [host.start(call)].values(whatToDo: "This node could not go back to its old files. " + advice)
             console.out("\(host.name): has its old files again")
         }
         return CommandFailure(
-            "the agent of \(job.subject) did not come back, so the change was rolled back",
-            whatToDo: advice)
+            "the agent of \(job.subject) did not come back, so the change was rolled back", whatToDo: advice)
     }
 
     func removeStages() {

@@ -30,8 +30,7 @@ struct NodeSurvey {
         fileprivate func accepts(_ value: String) -> Bool {
             switch self {
             case .address:
-                NumericAddress(String(value.prefix { $0 != "%" })) != nil
-                    && shellQuoted(value) == value
+                NumericAddress(String(value.prefix { $0 != "%" })) != nil && shellQuoted(value) == value
             case .port: UInt16(value) != nil
             case .started: Int(value) != nil
             case .user: value.replacing("@", with: "").isSafeName
@@ -106,8 +105,7 @@ struct NodeFile {
     init?(described line: Substring, by node: String) throws {
         if line == "missing" { return nil }
         let words = line.split(separator: " ", omittingEmptySubsequences: false)
-        guard words.count == 4, let bits = UInt16(words[0], radix: 8), let time = Int(words[1]),
-            words[2].isChecksum
+        guard words.count == 4, let bits = UInt16(words[0], radix: 8), let time = Int(words[1]), words[2].isChecksum
         else { throw CommandFailure(invalid: "description of a file", line.prefix(20), of: node) }
         let digits = words[3].compactMap(\.hexDigitValue)
         bytes = (0..<digits.count / 2).map { UInt8(digits[2 * $0] * 16 + digits[2 * $0 + 1]) }
@@ -155,8 +153,7 @@ enum WeightsAnswers {
         var room = limitBytes
         for file in files {
             let path = "/" + file.name
-            guard NodePath(path)?.text == path, !path.contains("/."),
-                (0...room).contains(file.bytes)
+            guard NodePath(path)?.text == path, !path.contains("/."), (0...room).contains(file.bytes)
             else { throw CommandFailure(invalid: "file of weights", file.name, of: node) }
             room -= file.bytes
         }

@@ -22,10 +22,7 @@ struct NodeChange {
     private var found: [String: NodeFile] { node.files }
 
     /// A stopped agent stays stopped, unless `installs` is true. It does not restart for the paths in `equivalent`.
-    init(
-        _ node: NodeFacts, wanted: [String: NodeFile], installs: Bool = false,
-        equivalent: [String] = []
-    ) throws {
+    init(_ node: NodeFacts, wanted: [String: NodeFile], installs: Bool = false, equivalent: [String] = []) throws {
         let survey = node.survey
         guard survey.isStarted || node.health ?? .silent == .silent else {
             throw CommandFailure(
@@ -35,8 +32,7 @@ struct NodeChange {
         self.node = node
         self.wanted = wanted
         let paths = wanted.keys.sorted().filter { path in
-            let isExposed =
-                wanted[path]?.isSecret == true && node.files[path]?.mode.hasSuffix("00") == false
+            let isExposed = wanted[path]?.isSecret == true && node.files[path]?.mode.hasSuffix("00") == false
             return node.files[path]?.checksum != wanted[path]?.checksum || isExposed
         }
         self.paths = paths
@@ -55,8 +51,7 @@ struct NodeChange {
                 "\(node.name) does not run systemd",
                 whatToDo: "Copy the files by hand, and let your supervisor start `glm-agent run`.")
         }
-        let hasNewProgram =
-            edited.contains(ProgramFiles.program) && !paths.contains(ProgramFiles.program)
+        let hasNewProgram = edited.contains(ProgramFiles.program) && !paths.contains(ProgramFiles.program)
         canRollBack = !paths.isEmpty && !hasNewProgram
     }
 
@@ -79,9 +74,7 @@ struct NodeChange {
 
     private func put(_ file: NodeFile?, at path: String, mode: String? = nil) -> [UInt8] {
         guard let file else { return [] }
-        return Array(
-            (shellLine(["put", path, mode ?? file.mode, "\(file.bytes.count)"]) + "\n").utf8)
-            + file.bytes
+        return Array((shellLine(["put", path, mode ?? file.mode, "\(file.bytes.count)"]) + "\n").utf8) + file.bytes
     }
 
     /// What may run before the yes. It has no key, and leaves nothing behind.
@@ -107,7 +100,8 @@ struct NodeChange {
         return script
     }
 
-    /// The new program prints its version, and checks the new configuration. The copy for that names the files in the stage.
+    /// The new program prints its version, and checks the new configuration. The copy for that names the files in the
+    /// stage.
     func checkScript(in stage: String, isTrial: Bool = false) -> [UInt8] {
         let check = "check \(stage) \(program(in: stage))"
         guard let file = wanted[defaultConfiguration] else {
@@ -126,10 +120,10 @@ struct NodeChange {
         return script + put(NodeFile(text.lines.text.utf8), at: copy) + "\(check) \(copy)\n".utf8
     }
 
-    /// Installs the tree `new` or `old` of the stage. The node goes back to the other one if its agent does not reach this health.
+    /// Installs the tree `new` or `old` of the stage. The node goes back to the other one if its agent does not reach
+    /// this health.
     func installation(
-        of tree: String, in stage: String, expecting health: RemoteNode.Health,
-        within limit: Duration
+        of tree: String, in stage: String, expecting health: RemoteNode.Health, within limit: Duration
     ) -> [String] {
         guard starts else { return ["place_quietly", "\(stage)/\(tree)"] + paths }
         let other = tree == "new" ? "old" : "new"
@@ -148,8 +142,7 @@ struct NodeChange {
         for path in paths where !manuals.contains(path) {
             lines.append("\(found[path] == nil ? "create" : "replace") \(path)")
             if path == ProgramFiles.program {
-                let old =
-                    node.survey[.version].isEmpty ? "" : " instead of \(node.survey[.version])"
+                let old = node.survey[.version].isEmpty ? "" : " instead of \(node.survey[.version])"
                 lines.append("  \(version) for \(node.survey[.architecture])\(old)")
             } else if let old = found[path], let new = wanted[path], !new.isSecret {
                 lines += changedLines(from: old.text, to: new.text).map { "  " + $0 }

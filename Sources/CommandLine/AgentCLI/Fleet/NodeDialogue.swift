@@ -16,8 +16,7 @@ final class NodeDialogue {
         var ends: [Int32] = [-1, -1]
         let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
         guard socketpair(AF_UNIX, type, 0, &ends) == 0 else {
-            throw CommandFailure(
-                "cannot connect to \(node.name): \(String(cString: strerror(errno)))")
+            throw CommandFailure("cannot connect to \(node.name): \(String(cString: strerror(errno)))")
         }
         defer { close(ends[1]) }
         loop = node.loop
@@ -38,8 +37,7 @@ final class NodeDialogue {
                 return
             }
             let count = rest.withUnsafeBytes {
-                Glibc.send(
-                    socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL) | Int32(MSG_DONTWAIT))
+                Glibc.send(socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL) | Int32(MSG_DONTWAIT))
             }
             if count >= 0 {
                 rest = rest.dropFirst(count)

@@ -1,4 +1,5 @@
-// The program, its unit and its manual for a node. They come from an archive or a wheel, or else from the running program.
+// The program, its unit and its manual for a node. They come from an archive or a wheel, or else from the running
+// program.
 
 import Base
 import EventLoop
@@ -75,10 +76,8 @@ struct ProgramFiles {
         return [
             Self.program: NodeFile(try Files.read(ownExecutable()), mode: "755"),
             Self.unit: NodeFile(PackageResources.glm_agent_service),
-            "\(Self.share)/man/man8/glm-agent.8": NodeFile(
-                parser.manualPage(version: programVersion).utf8),
-            "\(Self.share)/bash-completion/completions/glm-agent": NodeFile(
-                parser.completions(for: .bash).utf8),
+            "\(Self.share)/man/man8/glm-agent.8": NodeFile(parser.manualPage(version: programVersion).utf8),
+            "\(Self.share)/bash-completion/completions/glm-agent": NodeFile(parser.completions(for: .bash).utf8),
         ]
     }
 
@@ -95,8 +94,7 @@ struct ProgramFiles {
         let shared = try ShellJob(loop, archive, command: "\(extract) && \(find)").value()
         var files = [
             Self.program: NodeFile(try Files.read("\(directory)/bin/glm-agent"), mode: "755"),
-            Self.unit: NodeFile(
-                try Files.read("\(directory)/lib/systemd/system/glm-agent.service")),
+            Self.unit: NodeFile(try Files.read("\(directory)/lib/systemd/system/glm-agent.service")),
         ]
         for name in shared.split(separator: "\n") {
             files["\(Self.share)/\(name)"] = NodeFile(try Files.read("\(directory)/share/\(name)"))

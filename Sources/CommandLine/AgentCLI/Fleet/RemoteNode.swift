@@ -48,11 +48,11 @@ struct RemoteNode {
         shellLine((self[.user] == "root" ? [] : ["sudo", "-n"]) + words)
     }
 
-    /// Starts node.sh, followed by this script. A heartbeat is an empty line in each second, as long as this process lives.
+    /// Starts node.sh, followed by this script. A heartbeat is an empty line in each second, as long as this process
+    /// lives.
     func start(script: some Sequence<UInt8>, sendsHeartbeat: Bool = false) throws -> ShellJob {
         try ShellJob(
-            loop, name, command: shellCommand(sendsHeartbeat: sendsHeartbeat),
-            input: PackageResources.node_sh + script)
+            loop, name, command: shellCommand(sendsHeartbeat: sendsHeartbeat), input: PackageResources.node_sh + script)
     }
 
     /// The command that passes its standard input to a bash of root on the node.
@@ -61,9 +61,7 @@ struct RemoteNode {
             set -- bash -s "$SSH_CONNECTION" "$SSH_AUTH_SOCK"; \
             [ "$(id -u)" = 0 ] || set -- sudo -n "$@"; exec "$@"
             """
-        let heartbeat =
-            sendsHeartbeat
-            ? "{ cat; while kill -0 $PPID && echo; do sleep 1; done; } 2>/dev/null | " : ""
+        let heartbeat = sendsHeartbeat ? "{ cat; while kill -0 $PPID && echo; do sleep 1; done; } 2>/dev/null | " : ""
         // An endless answer must not fill the disk. On this host, the limit would also hit the work itself.
         let limit = ssh == Self.localShell ? "" : "ulimit -f 262144; "
         return "\(limit)\(heartbeat)\(ssh) \(shellQuoted(shellLine(["sh", "-c", login])))"
@@ -77,8 +75,7 @@ struct RemoteNode {
     /// Where another node reaches this one. The operator or the operator's ssh says that, and never the node itself.
     func trustedAddress() throws -> String {
         if let givenAddress { return givenAddress }
-        let settings = try ShellJob(loop, name, command: ssh.replacing(" -T -o", with: " -G -o"))
-            .output()
+        let settings = try ShellJob(loop, name, command: ssh.replacing(" -T -o", with: " -G -o")).output()
         return settings.split(separator: "\n").first { $0.hasPrefix("hostname ") }.map {
             String($0.trimmingPrefix("hostname "))
         } ?? name
@@ -153,21 +150,17 @@ extension RemoteNode {
     /// Connects to all these nodes.
     static func connect(
         _ entries: [NodeEntry], with ssh: String, mayBeLocal: Bool = true, settles: Bool = false
-    ) throws
-        -> [RemoteNode]
-    {
-        let (nodes, failures) = try reach(
-            entries, with: ssh, mayBeLocal: mayBeLocal, settles: settles)
+    ) throws -> [RemoteNode] {
+        let (nodes, failures) = try reach(entries, with: ssh, mayBeLocal: mayBeLocal, settles: settles)
         guard failures.isEmpty else {
             throw CommandFailure(
-                failures.map(\.description).joined(separator: "\n  "),
-                whatToDo: "Nothing was changed. " + loginAdvice)
+                failures.map(\.description).joined(separator: "\n  "), whatToDo: "Nothing was changed. " + loginAdvice)
         }
         return nodes
     }
 
-    /// The nodes that answer, in the order of the entries, and why the others do not. The search ends early at a node that `isEnough`.
-    /// With `settles`, each node first completes the step of a command that was interrupted.
+    /// The nodes that answer, in the order of the entries, and why the others do not. The search ends early at a node
+    /// that `isEnough`. With `settles`, each node first completes the step of a command that was interrupted.
     static func reach(
         _ entries: [NodeEntry], with ssh: String, mayBeLocal: Bool = true, settles: Bool = false,
         until isEnough: (RemoteNode) -> Bool = { _ in false }
@@ -180,9 +173,7 @@ extension RemoteNode {
         var jobs = try entries.indices.map(ask)
         var nodes = entries.map { _ in RemoteNode?.none }
         var failures = entries.map { _ in [LoginFailure]() }
-        while jobs.contains(where: { $0 != nil }),
-            !nodes.contains(where: { $0.map(isEnough) ?? false })
-        {
+        while jobs.contains(where: { $0 != nil }), !nodes.contains(where: { $0.map(isEnough) ?? false }) {
             let isLate = !loop.run(within: answerLimit) { jobs.contains { $0?.hasEnded ?? false } }
             for case (let index, let job?) in jobs.enumerated() where job.hasEnded || isLate {
                 jobs[index] = nil
@@ -191,38 +182,30 @@ extension RemoteNode {
                     if isLate { throw CommandFailure("\(name): the login has timed out") }
                     nodes[index] = try untried[index].popFirst()?.knowing(job.value())
                 } catch {
-                    failures[index].append(
-                        error as? LoginFailure ?? LoginFailure(node: name, description: "\(error)"))
+                    failures[index].append(error as? LoginFailure ?? LoginFailure(node: name, description: "\(error)"))
                     // A host that is switched off is silent at its address too.
                     if !"\(error)".contains("timed out") { jobs[index] = try ask(index) }
                 }
             }
         }
-        return (
-            nodes.compactMap { $0 },
-            zip(nodes, failures).filter { $0.0 == nil }.flatMap(\.1).uniqued
-        )
+        return (nodes.compactMap { $0 }, zip(nodes, failures).filter { $0.0 == nil }.flatMap(\.1).uniqued)
     }
 
     private static let localShell = "setsid --wait sh -c"
 
     /// Nil unless this is root on a node with systemd.
     static func thisNode() throws -> RemoteNode? {
-        guard geteuid() == 0, Files.exists(defaultConfiguration),
-            Files.exists("/run/systemd/system")
+        guard geteuid() == 0, Files.exists(defaultConfiguration), Files.exists("/run/systemd/system")
         else { return nil }
         return RemoteNode(name: "this node", givenAddress: nil, ssh: localShell, loop: try Loop())
     }
 
     /// The ways to a node. Root needs no login on its own host.
-    private static func ways(
-        to entry: NodeEntry, with ssh: String, mayBeLocal: Bool = true, _ loop: Loop
-    )
+    private static func ways(to entry: NodeEntry, with ssh: String, mayBeLocal: Bool = true, _ loop: Loop)
         -> [RemoteNode]
     {
         // If an option is given twice, ssh uses the first value, which is that of the operator.
-        let options =
-            "-T -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15 -o LogLevel=ERROR"
+        let options = "-T -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15 -o LogLevel=ERROR"
         let commands =
             mayBeLocal && geteuid() == 0 && entry.isThisHost
             ? [localShell]
@@ -254,9 +237,7 @@ extension RemoteNode {
 extension Invocation {
     /// The nodes of --nodes, or else those of the file.
     func nodeEntries() throws -> [NodeEntry] {
-        let entries =
-            try arguments[.hosts].map { try $0.split(separator: ",").map(nodeEntry) }
-            ?? access.file().nodes()
+        let entries = try arguments[.hosts].map { try $0.split(separator: ",").map(nodeEntry) } ?? access.file().nodes()
         guard !entries.isEmpty, entries.map(\.name) == entries.map(\.name).uniqued else {
             throw misuse("the list of nodes is empty, or names a node twice")
         }

@@ -1,5 +1,5 @@
-// The configuration that all nodes share: agent.yaml, and the files that it names. This code reads
-// only the fields that it needs. The program of each node checks the rest, because it may have another version.
+// The configuration that all nodes share: agent.yaml, and the files that it names. This code reads only the fields that
+// it needs. The program of each node checks the rest, because it may have another version.
 
 import Planning
 import AgentRuntime
@@ -17,8 +17,7 @@ struct ConfigurationText {
     init(_ text: String, origin: String) {
         lines = text.split(
             omittingEmptySubsequences: false, whereSeparator: { $0 == "\n" || $0 == "\r\n" }
-        ).map(
-            String.init)
+        ).map(String.init)
         if lines.last == "" { lines.removeLast() }
         self.origin = origin
     }
@@ -64,9 +63,7 @@ struct ConfigurationText {
     func nodes() throws -> [NodeEntry] {
         try (value("nodes")?.elements ?? []).compactMap { entry in
             (entry["address"] ?? entry).scalarText.map {
-                NodeEntry(
-                    name: entry["name"]?.scalarText ?? $0, address: $0,
-                    login: entry["ssh"]?.scalarText)
+                NodeEntry(name: entry["name"]?.scalarText ?? $0, address: $0, login: entry["ssh"]?.scalarText)
             }
         }
     }
@@ -83,8 +80,7 @@ struct ConfigurationText {
             $0 == AgentConfiguration.header || $0.hasPrefix(Self.formerField + ":")
         }
         // No line can be added to a file in JSON.
-        if result.lines.first(where: { !$0.isEmpty && !$0.hasPrefix("#") })?.hasPrefix("{") ?? false
-        {
+        if result.lines.first(where: { !$0.isEmpty && !$0.hasPrefix("#") })?.hasPrefix("{") ?? false {
             return try ConfigurationText(
                 YAMLNode(parsing: lines.text, file: origin).text, origin: origin
             ).forNodes(allowing: former)
@@ -162,8 +158,7 @@ struct SharedConfiguration {
 
     /// Nil if the file has a mistake.
     var allowance: Allowance? {
-        try? AgentConfiguration(text: text.lines.text, profile: named["profile_file"]?.bytes ?? [])
-            .allowance
+        try? AgentConfiguration(text: text.lines.text, profile: named["profile_file"]?.bytes ?? []).allowance
     }
 
     /// The files that a node should have, by their paths. `current` is what the node has now.

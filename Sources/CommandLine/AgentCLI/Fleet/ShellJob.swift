@@ -16,9 +16,7 @@ final class ShellJob {
     private let results: (output: OpenFile, errors: OpenFile)
 
     /// Starts the command. With `stream`, it reads that descriptor instead of `input`.
-    init(
-        _ loop: Loop, _ subject: String, command: String, input: [UInt8] = [], stream: Int32? = nil
-    ) throws {
+    init(_ loop: Loop, _ subject: String, command: String, input: [UInt8] = [], stream: Int32? = nil) throws {
         self.loop = loop
         self.subject = subject
         let directory = try makeTemporaryDirectory("glm-agent")
@@ -55,8 +53,7 @@ final class ShellJob {
 
     /// The standard output of a command that may still run.
     func outputSoFar() throws -> String {
-        String(
-            decoding: try results.output.read(at: 0, count: results.output.length()), as: UTF8.self)
+        String(decoding: try results.output.read(at: 0, count: results.output.length()), as: UTF8.self)
     }
 
     /// The subject and the lines of standard error, or else the exit code.

@@ -1,4 +1,5 @@
-// The files that each node should have. Their text is the operator's. What comes from nodes needs the word of two of them.
+// The files that each node should have. Their text is the operator's. What comes from nodes needs the word of two of
+// them.
 
 import AgentRuntime
 import Ascend
@@ -36,8 +37,7 @@ struct WantedFiles {
         ]
         for (field, _) in SharedConfiguration.fileFields where text.scalar(field) != nil {
             guard let path = text.namedPaths[field], !taken.contains(path) else {
-                throw file.error(
-                    field, "on \(place), this file needs a path of its own without `..`")
+                throw file.error(field, "on \(place), this file needs a path of its own without `..`")
             }
             taken.append(path)
         }
@@ -55,8 +55,7 @@ struct WantedFiles {
         }
         guard groups.count < 2 else {
             throw CommandFailure(
-                "the nodes have different API keys: one on "
-                    + groups.joined(separator: "; another on "),
+                "the nodes have different API keys: one on " + groups.joined(separator: "; another on "),
                 whatToDo:
                     "Nothing was changed. Run this command where the right key is beside the file.")
         }
@@ -65,24 +64,25 @@ struct WantedFiles {
 
     private func checkKey() throws {
         let path = try shared.text.path("api_key_file", beside: file.path)
-        if let path, case let words = shared.apiKey?.key ?? [],
-            words.count != 1 || words[0].count < 8
-        {
+        if let path, case let words = shared.apiKey?.key ?? [], words.count != 1 || words[0].count < 8 {
             let problem =
                 shared.apiKey == nil
                 ? "neither this machine nor two nodes have the key"
                 : "the key must be one word of at least 8 characters"
-            throw file.error(
-                "api_key_file",
-                "\(problem); create it with: (umask 077; openssl rand -hex 32 > \(path))")
+            throw file.error("api_key_file", "\(problem); create it with: (umask 077; openssl rand -hex 32 > \(path))")
         }
-        guard let key = keyChecksum,
-            let node = facts.nodes.first(where: { $0.record.replacedKeys.contains(key) })
+        guard let key = keyChecksum, let node = facts.nodes.first(where: { $0.record.replacedKeys.contains(key) })
         else { return }
         throw CommandFailure(
-            "the API key in \(path ?? file.path) was replaced, as \(node.name) records, so it must not become valid again",
+            """
+            the API key in \(path ?? file.path) was replaced, as \(node.name) records, \
+            so it must not become valid again
+            """,
             whatToDo:
-                "Nothing was changed. Delete your copy of the key: this command then keeps that of the nodes. Or make a new key."
+                """
+                Nothing was changed. Delete your copy of the key: this command then keeps that of the nodes. \
+                Or make a new key.
+                """
         )
     }
 
@@ -91,14 +91,12 @@ struct WantedFiles {
     /// A deployment may also spell its key out.
     private static func checksum(of key: NodeFile?, orIn deployment: Deployment?) -> String? {
         if let key { return sha256(bytes: Array(key.key.joined())) }
-        return deployment?.profile.routerKeyFile == nil
-            ? deployment?.profile.routerKey.map { sha256($0) } : nil
+        return deployment?.profile.routerKeyFile == nil ? deployment?.profile.routerKey.map { sha256($0) } : nil
     }
 
     /// The checksum of the last key that a node has had.
     private func lastKey(on node: NodeFacts) -> String? {
-        Self.checksum(of: node.present?.apiKey, orIn: node.allowance?.deployments.first)
-            ?? node.record.droppedKey
+        Self.checksum(of: node.present?.apiKey, orIn: node.allowance?.deployments.first) ?? node.record.droppedKey
     }
 
     private func replacedKeys(on node: NodeFacts) -> Set<String> {
@@ -122,8 +120,7 @@ struct WantedFiles {
             ?? facts.nodes.flatMap(allowances).flatMap(\.deployments).uniqued
         var result: [String: [Deployment]] = [:]
         for old in candidates where new?.allows(old) != true {
-            let allowing = Set(
-                facts.nodes.filter { allowances(of: $0).contains { $0.allows(old) } }.map(\.name))
+            let allowing = Set(facts.nodes.filter { allowances(of: $0).contains { $0.allows(old) } }.map(\.name))
             let isCommon = facts.confirm { allowing.contains($0.name) }
             for node in facts.nodes where isCommon || allowing.contains(node.name) {
                 result[node.name, default: []].append(old)
@@ -181,8 +178,7 @@ struct WantedFiles {
             let seeds = [defaultConfiguration, wanted.text.namedPaths["profile_file"]].compactMap {
                 $0
             }
-            return try NodeChange(
-                node, wanted: files, installs: true, equivalent: keepsAgent ? seeds : [])
+            return try NodeChange(node, wanted: files, installs: true, equivalent: keepsAgent ? seeds : [])
         }
     }
 
@@ -209,15 +205,18 @@ struct WantedFiles {
             }
             throw file.error(
                 field,
-                "\(node.name) has another \(path), which glm-agent has not written; choose another path, or remove that file"
+                """
+                \(node.name) has another \(path), which glm-agent has not written; \
+                choose another path, or remove that file
+                """
             )
         }
-        guard let old = node.present?.text, node.files[old.identityPath] != nil,
-            node.files[text.identityPath] == nil
+        guard let old = node.present?.text, node.files[old.identityPath] != nil, node.files[text.identityPath] == nil
         else { return }
         throw file.error(
             "state_directory",
-            "the agent of \(node.name) would lose its votes and its engines, which are recorded in \(old.stateDirectory.printable); "
+            "the agent of \(node.name) would lose its votes and its engines, "
+                + "which are recorded in \(old.stateDirectory.printable); "
                 + "keep that directory, or run `glm-agent uninstall` first")
     }
 }

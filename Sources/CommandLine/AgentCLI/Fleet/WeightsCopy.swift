@@ -29,19 +29,15 @@ struct WeightsCopy {
         let lists = try list([source] + nodes)
         let wanted = lists[0]
         guard !wanted.isEmpty else {
-            throw CommandFailure(
-                "\(source.name) has no files in \(directory)", whatToDo: "Check --from and --model."
-            )
+            throw CommandFailure("\(source.name) has no files in \(directory)", whatToDo: "Check --from and --model.")
         }
         var targets: [Target] = []
         var replaced = 0
         for (node, found) in zip(nodes, lists.dropFirst()) {
-            let target = Target(
-                node: node, files: wanted.filter { $0.fingerprint == nil || !found.contains($0) })
+            let target = Target(node: node, files: wanted.filter { $0.fingerprint == nil || !found.contains($0) })
             let different = found.map(\.name).filter(Set(target.names).contains)
             let surplus = Set(found.map(\.name)).subtracting(wanted.map(\.name)).sorted()
-            console.out(
-                "\(node.name) needs \(counted(target.files.count, "file")), \(size(target.bytes))")
+            console.out("\(node.name) needs \(counted(target.files.count, "file")), \(size(target.bytes))")
             for name in different { console.out("  \(name.printable) differs") }
             for name in surplus {
                 console.out("  \(name.printable) is not on \(source.name), and stays")
@@ -70,10 +66,8 @@ struct WeightsCopy {
 
     /// The files of each node. With --checksum, the SHA-256 of each file replaces its fingerprint.
     private func list(_ nodes: [RemoteNode]) throws -> [[File]] {
-        let lists = try zip(
-            nodes, nodes.map { try $0.start(["list_weights", directory]) }.values()
-        )
-        .map { try WeightsAnswers.files($1, of: $0.name) }
+        let lists = try zip(nodes, nodes.map { try $0.start(["list_weights", directory]) }.values())
+            .map { try WeightsAnswers.files($1, of: $0.name) }
         guard invocation.arguments.has(.checksum) else { return lists }
         console.out("reading all files on \(counted(nodes.count, "node"))")
         let jobs = try zip(nodes, lists).map {
@@ -84,9 +78,7 @@ struct WeightsCopy {
         }
     }
 
-    private func checksums(_ names: [String], in place: String, on node: RemoteNode) throws
-        -> ShellJob
-    {
+    private func checksums(_ names: [String], in place: String, on node: RemoteNode) throws -> ShellJob {
         try node.start(["end_with_connection"], ["checksums", place] + names)
     }
 
@@ -98,9 +90,7 @@ struct WeightsCopy {
 
     private func checkSpace(_ target: Target) throws {
         let needed = try target.bytes - arrived(at: target).reduce(0, +)
-        guard let free = Int(try target.node.start(["free_bytes", directory]).value()),
-            free < needed
-        else { return }
+        guard let free = Int(try target.node.start(["free_bytes", directory]).value()), free < needed else { return }
         throw CommandFailure(
             "\(target.node.name) needs \(size(needed)) in \(directory), but only \(size(free)) are free",
             whatToDo: "Nothing was copied. Make room, or leave this node out with --nodes.")
@@ -124,8 +114,7 @@ struct WeightsCopy {
             let right = target.names.filter { sums[$0] != nil && sums[$0] == expected[$0] }
             try target.node.start(["accept", partial] + right).value()
             let wrong = target.files.filter { !right.contains($0.name) }
-            console.warn(
-                wrong.map { "\(target.node.name): \($0.name.printable) has a wrong checksum" })
+            console.warn(wrong.map { "\(target.node.name): \($0.name.printable) has a wrong checksum" })
             if !wrong.isEmpty { rest.append(Target(node: target.node, files: wrong)) }
         }
         try jobs.values(whatToDo: "Run this command again. It continues where it has stopped.")
@@ -144,12 +133,9 @@ struct WeightsCopy {
         let isDirect = login.succeeds()
         let usesRsync = isDirect && !source[.rsync].isEmpty && !node[.rsync].isEmpty
         let way = isDirect ? "directly with \(usesRsync ? "rsync" : "ssh")" : "through this machine"
-        console.out(
-            "\(node.name): copying \(way); \(size(offsets.reduce(0, +))) have already arrived")
+        console.out("\(node.name): copying \(way); \(size(offsets.reduce(0, +))) have already arrived")
         if !isDirect {
-            console.out(
-                "  that is slower, and `--ssh 'ssh -A'` may avoid it. The reason: \(try login.complaint())"
-            )
+            console.out("  that is slower, and `--ssh 'ssh -A'` may avoid it. The reason: \(try login.complaint())")
         }
         var lines = zip(target.files, offsets).map { file, offset in
             let read = ["tail", "-c", "+\(offset + 1)", "\(directory)/\(file.name)"]
@@ -176,8 +162,7 @@ struct WeightsCopy {
         let job =
             try isDirect
             ? source.start(script: "end_with_connection; \(meet); \(script)".utf8)
-            : ShellJob(
-                node.loop, node.name, command: "bash -eo pipefail", input: Array(script.utf8))
+            : ShellJob(node.loop, node.name, command: "bash -eo pipefail", input: Array(script.utf8))
         job.subject = "from \(source.name) to \(node.name)"
         return job
     }

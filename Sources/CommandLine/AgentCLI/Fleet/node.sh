@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# The steps that `apply`, `upgrade`, `uninstall`, `weights` and `maintain` run on a node, as root. Bash reads this text from
-# its standard input, followed by the calls. The arguments are two variables of ssh that sudo removes.
+# The steps that `apply`, `upgrade`, `uninstall`, `weights` and `maintain` run on a node, as root. Bash reads this text
+# from its standard input, followed by the calls. The arguments are two variables of ssh that sudo removes.
 set -euo pipefail
 umask 022
 export LC_ALL=C PATH=/usr/local/bin:/usr/bin:/usr/sbin:/bin:/sbin:$PATH SSH_CONNECTION=$1 SSH_AUTH_SOCK=$2
@@ -129,7 +129,8 @@ make_trial_stage() {
 
 # expect_checksum PATH SHA256. The checksum of a missing file is empty.
 expect_checksum() {
-    [ "$([ ! -e "$1" ] || sha256sum <"$1" | cut -c-64)" = "$2" ] || { echo "$1 has changed since the preview" >&2 && exit 1; }
+    [ "$([ ! -e "$1" ] || sha256sum <"$1" | cut -c-64)" = "$2" ] ||
+        { echo "$1 has changed since the preview" >&2 && exit 1; }
 }
 
 # put PATH MODE SIZE writes the next bytes of the standard input into a file.
@@ -143,14 +144,16 @@ put() {
 check() {
     local report
     "$2" version ||
-        { echo "the program does not start here; it needs glibc 2.31, and a wheel or an archive for $(uname -m)" >&2 && exit 1; }
+        { echo "the program does not start here; it needs glibc 2.31, and a wheel or an archive for $(uname -m)" >&2 &&
+            exit 1; }
     [ $# = 3 ] || return 0
     report=$("$2" check --config "$3" 2>&1 >/dev/null | sed "s|$1/check||g; s/^glm-agent: //") ||
         { echo "$report" >&2 && exit 1; }
     echo "$report"
 }
 
-# examine PROGRAM answers the questions on the standard input. The program gets the limits of the unit, if the host allows them.
+# examine PROGRAM answers the questions on the standard input. The program gets the limits of the unit, if the host
+# allows them.
 examine() {
     local code=0
     trap : HUP PIPE
@@ -274,14 +277,17 @@ uninstall() {
     # The containers of engines are not in that cgroup.
     local runtime
     for runtime in $(command -v docker podman nerdctl); do
-        { "$runtime" ps --quiet --filter label=glm-agent 2>/dev/null || true; } | xargs --no-run-if-empty "$runtime" rm --force >/dev/null
+        { "$runtime" ps --quiet --filter label=glm-agent 2>/dev/null || true; } |
+            xargs --no-run-if-empty "$runtime" rm --force >/dev/null
     done
     # The exit code 2 means a file that no agent can read.
     if [ -e $configuration ] && command -v glm-agent >/dev/null; then glm-agent untune >&2 || [ $? = 2 ]; fi
     rm -f -- "${@:2}"
     remove_state "$1"
-    rm -rf --one-file-system -- $commands /run/glm-agent-{install,change,weights}.lock /run/glm-agent /usr/local/bin/glm-agent /usr/local/lib/glm-agent-stage-* \
-        /etc/systemd/system/glm-agent.service{,.d/containers.conf} /usr/local/share/{,doc/,bash-completion/completions/}glm-agent \
+    rm -rf --one-file-system -- $commands /run/glm-agent-{install,change,weights}.lock /run/glm-agent \
+        /usr/local/bin/glm-agent /usr/local/lib/glm-agent-stage-* \
+        /etc/systemd/system/glm-agent.service{,.d/containers.conf} \
+        /usr/local/share/{,doc/,bash-completion/completions/}glm-agent \
         /usr/local/share/{man/man8/glm-agent.8*,zsh/site-functions/_glm-agent,fish/vendor_completions.d/glm-agent.fish}
     rmdir /var/lib/glm-agent /etc/systemd/system/glm-agent.service.d 2>/dev/null || true
     [ ! -e "${configuration%/*}" ] || find "${configuration%/*}" -type d -empty -delete
@@ -317,7 +323,8 @@ meet() {
     chmod 644 "$known"
     printf '%s' "$4" | sed 's/^/* /' >"$known"
     peer="runuser -u ${SUDO_USER:-root} -- ssh -l $1 -o HostName=$2 -p $3 -o UserKnownHostsFile=$known"
-    peer+=" -o StrictHostKeyChecking=yes -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15 -o LogLevel=ERROR"
+    peer+=" -o StrictHostKeyChecking=yes -o BatchMode=yes -o ConnectTimeout=10"
+    peer+=" -o ServerAliveInterval=15 -o LogLevel=ERROR"
 }
 
 # send_with_rsync DIRECTORY HOST:PARTIAL RSYNC_OF_PEER NAME…

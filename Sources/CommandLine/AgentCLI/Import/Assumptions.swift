@@ -54,9 +54,7 @@ struct Assumptions {
         case .absent: ask(line, "import assumed that the node has no \(subject)")
         case .fails: ask(line, "import assumed that no such process runs")
         case .name where !given.contains("HOSTNAME"):
-            ask(
-                line,
-                "import assumed the host name this-node; give another as \"HOSTNAME=NAME FILE\"")
+            ask(line, "import assumed the host name this-node; give another as \"HOSTNAME=NAME FILE\"")
         case .container:
             let setting = "engine: {image: \"\(subject)\"}"
             remarks.append((line, "the profile has no container; set `\(setting)` in agent.yaml"))
@@ -71,8 +69,7 @@ struct Assumptions {
         case .step where subject.readsNode || subject.readFiles.contains(where: isMissing):
             ask(line, "only the node has this input; import assumed that it is empty")
         case .step
-        where subject.contains("/sys/") && !subject.contains("scaling_governor")
-            && !subject.contains("/proc/sys/"):
+        where subject.contains("/sys/") && !subject.contains("scaling_governor") && !subject.contains("/proc/sys/"):
             remarks.append((line, "a profile cannot set this"))
         default: break
         }
@@ -83,14 +80,10 @@ struct Assumptions {
         guard let program = words.first else { return }
         if FoundCommand.isKnown(words) || Recipe.line(of: words) != nil {
             guard let directory = variables["PWD"], directory != ScriptRun.directory else { return }
-            let message =
-                "a profile does not start this in \(directory), so check its relative paths"
+            let message = "a profile does not start this in \(directory), so check its relative paths"
             remarks.append((line, message))
         } else if program.hasPrefix("--") {
-            ask(
-                line,
-                "bash takes this argument for a command, because the line before it does not end in \\"
-            )
+            ask(line, "bash takes this argument for a command, because the line before it does not end in \\")
         } else if !program.hasSuffix("sysctl") || words.last?.assignment == nil {
             let advice =
                 words.dropFirst().first == "activate"
@@ -116,15 +109,15 @@ struct Assumptions {
                     line,
                     name == "1"
                         ? "the script reads its arguments, and import gave it none; give them as \"FILE ARGUMENT\""
-                        : "the script does not set \(name); import assumed that it \(assumed). Give it as \"\(name)=VALUE FILE\""
+                        : """
+                        the script does not set \(name); import assumed that it \(assumed). \
+                        Give it as \"\(name)=VALUE FILE\"
+                        """
                 ))
         }
         for (name, hasDefault) in used
-        where hasDefault && !assigned.contains(name) && !code.contains("\(name):-}")
-            && !code.contains("\(name):+")
-        {
-            remarks.append(
-                (line, "import took the default of \(name), because the script does not set it"))
+        where hasDefault && !assigned.contains(name) && !code.contains("\(name):-}") && !code.contains("\(name):+") {
+            remarks.append((line, "import took the default of \(name), because the script does not set it"))
         }
         let causes = used.map(\.name).filter(uncertain.contains).uniqued
         assigned.formUnion(set)
@@ -137,8 +130,7 @@ struct Assumptions {
         let names = causes.map { "$\($0)" }.joined(separator: ", ")
         if ["[", "test ", "((", "case ", "for "].contains(where: code.hasPrefix) {
             let outcome = next.map { "went on at line \($0)" } ?? "came to the end"
-            remarks.append(
-                (line, "import cannot decide this condition without \(names), and \(outcome)"))
+            remarks.append((line, "import cannot decide this condition without \(names), and \(outcome)"))
         } else if isLaunch || code.hasPrefix("export ") {
             remarks.append((line, "this depends on what import assumed for \(names)"))
         }
@@ -150,8 +142,8 @@ extension String {
     fileprivate var readsNode: Bool {
         guard contains("/") || hasPrefix("read ") else { return false }
         return contains(
-            #/^(cat|grep|awk|sed|head|tail|wc|cut)\b[^>]* "?/[\w./*-]+"?( |$)|< ?"?/(etc|proc|sys|usr)|^for .* /\S*\*|^read .*-\w*p /#
-        ) || contains("=(/") && contains("*")
+            #/^(cat|grep|awk|sed|head|tail|wc|cut)\b[^>]* "?/[\w./*-]+"?( |$)/#)
+            || contains(#/< ?"?/(etc|proc|sys|usr)|^for .* /\S*\*|^read .*-\w*p /#) || contains("=(/") && contains("*")
     }
 
     /// The data files that a text tool or a redirection reads, as far as their endings show.
@@ -190,8 +182,7 @@ extension String {
         let declares = [
             "for", "read", "local", "declare", "mapfile", "readarray", "getopts", "printf",
         ]
-        let declared =
-            declares.contains(words.first ?? "") ? words.dropFirst().prefix { $0 != "in" } : []
+        let declared = declares.contains(words.first ?? "") ? words.dropFirst().prefix { $0 != "in" } : []
         guard contains("=") else { return Array(declared) }
         return matches(of: #/(?:^|[ ({])([A-Za-z_]\w*)(?:\[[^\]]*\])?[+:]?=/#).map {
             String($0.output.1)

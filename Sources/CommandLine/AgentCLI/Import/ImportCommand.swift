@@ -21,14 +21,11 @@ func importProfile(_ invocation: Invocation) throws -> ExitCode {
         for recording in own { remarks.add(recording) }
         for line in remarks.lines { console.complain(line) }
         let failure = own.first?.failure ?? (line: 1, message: ScriptRecording.noEngine)
-        throw CommandFailure(
-            "\(recipe.location(failure.line)): \(failure.message)".printable, exitCode: .usage)
+        throw CommandFailure("\(recipe.location(failure.line)): \(failure.message)".printable, exitCode: .usage)
     }
     let deployment = try chosen(from: all, invocation)
     for (index, recording) in recordings.enumerated()
-    where deployment.recordings.contains(index)
-        || recording.commands.isEmpty && all.count == 1
-    {
+    where deployment.recordings.contains(index) || recording.commands.isEmpty && all.count == 1 {
         remarks.add(recording)
     }
     let name = invocation.arguments[.profileName] ?? profileName(ofFile: recipes[0].path)
@@ -58,8 +55,7 @@ func importProfile(_ invocation: Invocation) throws -> ExitCode {
     }
     guard unannounced.isEmpty else {
         throw CommandFailure(
-            "the profile does not start what the script starts\n  "
-                + unannounced.uniqued.joined(separator: "\n  "),
+            "the profile does not start what the script starts\n  " + unannounced.uniqued.joined(separator: "\n  "),
             whatToDo: "Correct the profile by hand before you use it.", exitCode: .usage)
     }
     return .success
@@ -89,8 +85,7 @@ private func record(_ recipes: [Recipe]) throws -> [ScriptRecording] {
         let words =
             ["bash", "-s", file, standIns, copies, name]
             + variables.map { "\($0.name)=\($0.value)" } + ["--"] + recipe.arguments
-        let job = try ShellJob(
-            loop, "the sandbox", command: shellLine(words), input: PackageResources.sandbox_sh)
+        let job = try ShellJob(loop, "the sandbox", command: shellLine(words), input: PackageResources.sandbox_sh)
         return try [job].values(
             whatToDo:
                 "Import runs a script only in a sandbox. That needs bash, the package bubblewrap, and "
@@ -119,9 +114,7 @@ private func copyFiles(beside path: String, to copies: String, _ loop: Loop) thr
     _ = try ShellJob(loop, path, command: command).wait()
 }
 
-private func chosen(from all: [RecordedDeployment], _ invocation: Invocation) throws
-    -> RecordedDeployment
-{
+private func chosen(from all: [RecordedDeployment], _ invocation: Invocation) throws -> RecordedDeployment {
     if let number = try invocation.number(.deploymentNumber, in: 1...all.count) {
         return all[number - 1]
     }
@@ -139,8 +132,7 @@ private func profileName(ofFile path: String) -> String {
     let file = path.split(separator: "/").last ?? ""
     let end = file.lastIndex(of: ".") ?? file.endIndex
     let name = file[..<end].lowercased().map { character in
-        character.isASCII && (character.isLetter || character.isNumber || ".-_".contains(character))
-            ? character : "-"
+        character.isASCII && (character.isLetter || character.isNumber || ".-_".contains(character)) ? character : "-"
     }
     let trimmed = name.drop { "-._".contains($0) }.prefix(128)
     return trimmed.isEmpty ? "imported" : String(trimmed)

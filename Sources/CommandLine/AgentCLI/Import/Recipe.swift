@@ -138,8 +138,7 @@ struct Recipe {
         for (index, fact) in found.enumerated() {
             let end = index + 1 < found.count ? found[index + 1].range.lowerBound : line.endIndex
             guard fact.range.upperBound <= end else { continue }
-            facts[fact.name] = line[fact.range.upperBound..<end].split(separator: " ")
-                .joined(separator: " ")
+            facts[fact.name] = line[fact.range.upperBound..<end].split(separator: " ").joined(separator: " ")
         }
         return facts
     }
@@ -152,8 +151,7 @@ struct Recipe {
         var text = text
         if text.contains("<") || text.contains("your ") {
             text.replace(#/<?<[A-Za-z][\w ./-]*\w>|\byour [a-z ]*ip\d*\b/#) { match in
-                match.output.hasPrefix("<<")
-                    ? String(match.output) : word(for: String(match.output))
+                match.output.hasPrefix("<<") ? String(match.output) : word(for: String(match.output))
             }
         }
         guard Self.programs.prefix(2).contains(where: { text.contains($0) }) else { return text }
@@ -177,9 +175,7 @@ struct Recipe {
 
     /// A recorded text as the file has it.
     func restored(_ text: String) -> String {
-        let unmarked =
-            text.contains("@")
-            ? text.replacing(#/(launch_server|serve)@\d+/#) { $0.output.1 } : text
+        let unmarked = text.contains("@") ? text.replacing(#/(launch_server|serve)@\d+/#) { $0.output.1 } : text
         return placeholders.reduce(unmarked) { $0.replacing($1.name, with: $1.value) }
     }
 

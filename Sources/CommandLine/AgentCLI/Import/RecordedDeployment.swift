@@ -40,8 +40,7 @@ struct RecordedDeployment {
     private func takes(_ new: FoundCommand) -> Bool {
         engines.allSatisfy { old in
             guard old.role == new.role else { return old.role != .mixed && new.role != .mixed }
-            return old.sizes == new.sizes
-                && (old.place.file != new.place.file || old.seat != new.seat)
+            return old.sizes == new.sizes && (old.place.file != new.place.file || old.seat != new.seat)
         }
     }
 
@@ -76,7 +75,10 @@ struct RecordedDeployment {
         let recorded, rendered: String?
 
         var text: String {
-            "\(name) of \(command.role) is \(recorded ?? "absent") in the script, and \(rendered ?? "absent") in the profile"
+            """
+            \(name) of \(command.role) is \(recorded ?? "absent") in the script, \
+            and \(rendered ?? "absent") in the profile
+            """
         }
     }
 
@@ -115,11 +117,9 @@ struct RecordedDeployment {
                 environment: spec.environment.map { NamedValue($0.name, translated($0.value)) },
                 source: spec.source)
             let (recorded, rendered) = (command.settings, ours?.settings ?? [])
-            return (recorded + rendered).map(\.name).uniqued.filter { recorded[$0] != rendered[$0] }
-                .map {
-                    Difference(
-                        command: command, name: $0, recorded: recorded[$0], rendered: rendered[$0])
-                }
+            return (recorded + rendered).map(\.name).uniqued.filter { recorded[$0] != rendered[$0] }.map {
+                Difference(command: command, name: $0, recorded: recorded[$0], rendered: rendered[$0])
+            }
         }
     }
 }

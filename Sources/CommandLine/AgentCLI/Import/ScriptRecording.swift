@@ -16,8 +16,7 @@ struct ScriptRecording {
     /// The search paths that the script extends. Each starts with a value that stands for that of the node.
     private let inherited: [NamedValue]
 
-    static let noEngine =
-        "there is no command that starts SGLang, such as python3 -m sglang.launch_server"
+    static let noEngine = "there is no command that starts SGLang, such as python3 -m sglang.launch_server"
     private static let addressLimit = 128
     private static let ofSandbox = ["BASH_ENV", "HOSTNAME", "OLDPWD", "PWD", "SHLVL", "_"]
     private static let login = [NamedValue("HOME", "/root"), NamedValue("LC_ALL", "C")]
@@ -25,8 +24,7 @@ struct ScriptRecording {
     init(_ script: Recipe.Script, of recipe: Recipe, in sandbox: Sandbox) throws {
         (self.recipe, self.script) = (recipe, script)
         let extended = script.text.split(separator: "\n").filter { $0.contains("$") }.flatMap {
-            $0.matches(
-                of: #/\b([A-Z_]*PATH|LD_PRELOAD)=\S*?(?::\$\{?\1\b|\$\{?\1(?::-)?\}?:[^-=])/#)
+            $0.matches(of: #/\b([A-Z_]*PATH|LD_PRELOAD)=\S*?(?::\$\{?\1\b|\$\{?\1(?::-)?\}?:[^-=])/#)
         }
         inherited =
             (["PATH", "PYTHONPATH", "LD_LIBRARY_PATH"] + extended.map { String($0.output.1) })
@@ -97,8 +95,7 @@ struct ScriptRecording {
                 environment: variables.filter(isOfScript).map { variable in
                     let value = restored(variable.value)
                     return NamedValue(
-                        variable.name,
-                        value.replacing("<\(variable.name) of the node>", with: "{inherited}"))
+                        variable.name, value.replacing("<\(variable.name) of the node>", with: "{inherited}"))
                 }, source: run.sourced(before: record).map(restored))
         }.uniqued
     }
@@ -137,14 +134,9 @@ struct ScriptRecording {
             remarks.append((index + 1, "this names the router, but no node has started it"))
         }
         if let run = runs.first(where: { !$0[.timeout].isEmpty }) {
-            remarks.append(
-                (
-                    run.steps.last?.line ?? 1,
-                    "this did not end in time, so import tried no further node"
-                ))
+            remarks.append((run.steps.last?.line ?? 1, "this did not end in time, so import tried no further node"))
         }
-        for variable in recipe.variables where !isOfScript(variable) && variable.name != "HOSTNAME"
-        {
+        for variable in recipe.variables where !isOfScript(variable) && variable.name != "HOSTNAME" {
             remarks.append(
                 (
                     script.lines.lowerBound,
@@ -153,11 +145,7 @@ struct ScriptRecording {
         }
         if !script.preparations.isEmpty {
             let lines = script.preparations.map(String.init).joined(separator: ", ")
-            remarks.append(
-                (
-                    script.lines.lowerBound,
-                    "import ran this after the listings at the lines \(lines)"
-                ))
+            remarks.append((script.lines.lowerBound, "import ran this after the listings at the lines \(lines)"))
         }
         for command in commands {
             for setting in command.settings
@@ -172,8 +160,7 @@ struct ScriptRecording {
     private mutating func noteSharedVariables(in run: ScriptRun) {
         let engines = found(in: run).filter { $0.program == .engine }
         for (first, second) in zip(engines, engines.dropFirst()) where first.role != second.role {
-            let between = run.steps.filter { $0.line > first.place.line }.flatMap(
-                \.text.assignedNames)
+            let between = run.steps.filter { $0.line > first.place.line }.flatMap(\.text.assignedNames)
             let shared = second.environment.filter {
                 first.environment.contains($0) && !between.contains($0.name)
             }.map(\.name)
@@ -181,7 +168,8 @@ struct ScriptRecording {
             remarks.append(
                 (
                     second.place.line,
-                    "\(second.role) also gets what was set for line \(first.place.line): \(shared.joined(separator: ", ")). "
+                    "\(second.role) also gets what was set for line \(first.place.line): "
+                        + "\(shared.joined(separator: ", ")). "
                         + "If it runs on another node, give each role its own file"
                 ))
         }

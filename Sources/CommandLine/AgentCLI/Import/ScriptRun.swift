@@ -52,8 +52,7 @@ struct ScriptRun {
     private static let placeholders: [NamedValue] = {
         let directories = (0..<6).map { (up: Int) -> NamedValue in
             NamedValue(
-                String(repeating: "/__import_dir", count: 6 - up),
-                directory + String(repeating: "/..", count: up))
+                String(repeating: "/__import_dir", count: 6 - up), directory + String(repeating: "/..", count: up))
         }
         return directories + [
             NamedValue("__import_dir", "<directory name>"),
@@ -123,8 +122,7 @@ struct ScriptRun {
         if !self[.limit].isEmpty { return "was stopped in a loop without an end" }
         let fields = self[.exit].last?.fields ?? []
         let said = fields.dropFirst().first.flatMap { $0.isEmpty ? nil : " and printed \"\($0)\"" }
-        return "ended with exit code \(fields.first ?? "?")\(said ?? "")".replacing(
-            Self.directory + "/", with: "")
+        return "ended with exit code \(fields.first ?? "?")\(said ?? "")".replacing(Self.directory + "/", with: "")
     }
 }
 

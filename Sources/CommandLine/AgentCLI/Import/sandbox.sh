@@ -15,7 +15,8 @@ options=()
 # Older versions cannot limit the memory.
 if bwrap --help | grep -q -e --size; then options=(--size 200000000 --tmpfs /); fi
 options+=(
-    --unshare-all --unshare-user --cap-drop ALL --die-with-parent --new-session --hostname this-node --dev /dev --remount-ro /dev
+    --unshare-all --unshare-user --cap-drop ALL --die-with-parent --new-session --hostname this-node --dev /dev
+    --remount-ro /dev
     --proc /run/proc --remount-ro /run/proc --symlink /run/proc/self /proc/self
     --dir /usr/bin --symlink usr/bin /bin --symlink /usr/bin /inherited/PATH
     --dir /tmp --dir /root --ro-bind "$directory" /recipe --ro-bind "$stand_ins" /stand-ins

@@ -10,8 +10,7 @@ import YAML
 private func writeNewFile(_ invocation: Invocation) throws -> ExitCode {
     let (console, path) = (invocation.console, invocation.arguments[.newFile] ?? "agent.yaml")
     guard !Files.exists(path) else {
-        throw invocation.misuse(
-            "\(path) exists already; edit it, or name another file with --output")
+        throw invocation.misuse("\(path) exists already; edit it, or name another file with --output")
     }
     let entries = try invocation.arguments.positionals.map { try invocation.nodeEntry($0[...]) }
     let asked = try RemoteNode.connect(
@@ -21,8 +20,7 @@ private func writeNewFile(_ invocation: Invocation) throws -> ExitCode {
     }
     let nodes = zip(entries, addresses).map { entry, address in
         let login = entry.login.flatMap { $0 == entry.name ? nil : ", ssh: \($0)" } ?? ""
-        return
-            "  - {name: \(entry.name), address: \(address.contains(":") ? address.json.compact : address)\(login)}"
+        return "  - {name: \(entry.name), address: \(address.contains(":") ? address.json.compact : address)\(login)}"
     }
     let file = try invocation.newFile(path, of: entries, nodes: nodes, addresses: addresses)
     let text = ConfigurationText(file.text, origin: path)
@@ -47,8 +45,7 @@ extension Invocation {
             .model, "an absolute path", "Which directory has the weights on the nodes?", or: ""
         ) { $0.hasPrefix("/") ? $0 : nil }
         // The reader of the setting `engine` needs a whole file, so the draft has any profile that fits.
-        guard let first = ProfileCatalog.published.first(where: { $0.nodesNeeded <= nodes.count })
-        else {
+        guard let first = ProfileCatalog.published.first(where: { $0.nodesNeeded <= nodes.count }) else {
             throw misuse("no published profile fits")
         }
         var file = NewFile(nodes: nodes, model: model, engine: arguments[.engine], profile: first)
@@ -70,8 +67,7 @@ extension Invocation {
                 addresses.contains($0.address?.host ?? "") ? nil : text
             }
         }
-        let question =
-            "Whoever reaches an engine can run code on its node. Close the engines' ports to other hosts?"
+        let question = "Whoever reaches an engine can run code on its node. Close the engines' ports to other hosts?"
         file.firewall = try answer(.firewall, "yes or no", question, or: "no") {
             ["yes": "apply", "y": "apply", "no": "check", "n": "check"][$0.lowercased()]
         }
@@ -89,8 +85,7 @@ extension Invocation {
             }
             var table = Table("#", "PROFILE", "NODES#", "MODE", "DATASET")
             for (index, one) in fitting.enumerated() {
-                table.add(
-                    index + 1, one.name, one.nodesNeeded, one.topology, one.published?.dataset)
+                table.add(index + 1, one.name, one.nodesNeeded, one.topology, one.published?.dataset)
             }
             console.out("These profiles fit on \(counted(nodes, "node")):")
             console.show(console.screen.lines(table).text)
@@ -112,16 +107,14 @@ extension Invocation {
         console.warn([([obstacle.reason] + obstacle.ways + [keyless]).joined(separator: "\n  ")])
         if arguments.has(.publishedProfile), profile.routerWithoutKey != nil { return false }
         guard try ask("Type yes to serve without a key:") == "yes" else {
-            throw CommandFailure(
-                "nothing was written", whatToDo: "Take one of these ways, and run `init` again.")
+            throw CommandFailure("nothing was written", whatToDo: "Take one of these ways, and run `init` again.")
         }
         return false
     }
 
     /// The value of the option, or else the answer at the terminal. A person is asked again after a mistake.
     private func answer<Value>(
-        _ option: OptionSpec, _ form: String, _ question: String, or standard: String,
-        _ parse: (String) -> Value?
+        _ option: OptionSpec, _ form: String, _ question: String, or standard: String, _ parse: (String) -> Value?
     ) throws -> Value {
         if let given = try value(option, form, parse) { return given }
         while let typed = try ask(question + (standard.isEmpty ? "" : " [\(standard)]")) {
@@ -151,7 +144,10 @@ private struct NewFile {
     var text: String {
         let lines: [String?] =
             [
-                "# `glm-agent apply` makes the cluster what this file says. `glm-agent help agent.yaml` explains all settings.",
+                """
+                # `glm-agent apply` makes the cluster what this file says. \
+                `glm-agent help agent.yaml` explains all settings.
+                """,
                 "cluster: glm", "cluster_id: c-\(NodeFile.randomKey().text.prefix(12))", "nodes:",
             ]
             + nodes + [

@@ -85,9 +85,7 @@ extension SiteFacts {
     }
 
     /// The lines of each node on which the command succeeds. Each other node adds a gap.
-    private mutating func ask(_ shells: [Shell], for subject: String, _ command: [String]) throws
-        -> [[String]]
-    {
+    private mutating func ask(_ shells: [Shell], for subject: String, _ command: [String]) throws -> [[String]] {
         let limited = ["timeout", "--signal=KILL", "\(Self.limitSeconds)"] + command
         var answers: [[String]] = []
         for job in try shells.map({ try $0(limited) }) {

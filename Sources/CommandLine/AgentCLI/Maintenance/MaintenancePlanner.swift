@@ -1,6 +1,7 @@
-// The order in which `glm-agent maintain` takes the nodes. A group must load at least once, because it leaves its nodes.
-// It loads only once if it goes to finished nodes. So every empty node is finished before a group loads, and a group that
-// cannot move to finished nodes stops until its own nodes are finished. The planner tries each move on a copy of the state.
+// The order in which `glm-agent maintain` takes the nodes. A group must load at least once, because it leaves its
+// nodes. It loads only once if it goes to finished nodes. So every empty node is finished before a group loads, and a
+// group that cannot move to finished nodes stops until its own nodes are finished. The planner tries each move on a
+// copy of the state.
 
 import Base
 import ClusterState
@@ -19,8 +20,8 @@ struct MaintenanceStep: Hashable {
 }
 
 extension Maintenance {
-    /// An unfinished maintenance with the same command continues. Any other one passes on its drains and its stops, unless an
-    /// operator has ended them.
+    /// An unfinished maintenance with the same command continues. Any other one passes on its drains and its stops,
+    /// unless an operator has ended them.
     init(checksum: String, nodes: [NodeID], in state: ReplicatedState) {
         let new = "\(checksum)-\(state.nextSequence)"
         self = state.maintenance ?? Maintenance(id: new, nodes: nodes)
@@ -68,7 +69,8 @@ struct MaintenancePlanner {
     /// Whether all nodes get the command at the same time.
     var isAllAtOnce = false
 
-    /// If a role must stop, the first fallback that avoids this serves meanwhile. Without one, all nodes may as well get the command at once.
+    /// If a role must stop, the first fallback that avoids this serves meanwhile. Without one, all nodes may as well
+    /// get the command at once.
     mutating func choose(for record: inout Maintenance, in state: ReplicatedState) {
         let commands = plan(from: record, in: state).commandsWithoutAnswer
         guard commands > 0 else { return }
@@ -89,17 +91,13 @@ struct MaintenancePlanner {
         let preview = Preview(in: SchedulerInput(first, absent: absent)) { state in
             end = state
             if let orders = due.take() {
-                if steps.last?.nodes.isEmpty == false, first.isServing || first.maintenance != nil,
-                    !state.isServing
-                {
+                if steps.last?.nodes.isEmpty == false, first.isServing || first.maintenance != nil, !state.isServing {
                     commands += 1
                 }
                 return orders
             }
             // A node takes at most three steps. The limit only guards against a plan that does not end.
-            guard !hasEnded, steps.count < 10 * (nodes.count + 1),
-                let step = planner.next(record, in: state)
-            else {
+            guard !hasEnded, steps.count < 10 * (nodes.count + 1), let step = planner.next(record, in: state) else {
                 defer { hasEnded = true }
                 return hasEnded ? nil : [.maintain(.save(record)), .maintain(.end)]
             }
@@ -116,8 +114,7 @@ struct MaintenancePlanner {
             return step.orders
         }
         return MaintenancePlan(
-            steps: steps, preview: preview, addressMoves: addressMoves,
-            commandsWithoutAnswer: commands, end: end)
+            steps: steps, preview: preview, addressMoves: addressMoves, commandsWithoutAnswer: commands, end: end)
     }
 
     /// Nil when all is done.
@@ -152,8 +149,7 @@ struct MaintenancePlanner {
                 return pause(at: first, in: state)
             }
             let lenders = waiting.filter { !isSole($0.group.name) }.map(\.node)
-            return move(oneOf: sole, lenders: lenders, open: open, in: state)
-                ?? pause(at: first, in: state)
+            return move(oneOf: sole, lenders: lenders, open: open, in: state) ?? pause(at: first, in: state)
         }
         guard record.stopped.isEmpty else { return MaintenanceStep(start: record.stopped) }
         guard let node = waiting.first?.node else { return nil }
@@ -185,9 +181,7 @@ struct MaintenancePlanner {
     }
 
     /// A router or a store that has no other node stops during the turn.
-    private func turn(of node: NodeID, stopping: [GroupName] = [], in state: ReplicatedState)
-        -> MaintenanceStep
-    {
+    private func turn(of node: NodeID, stopping: [GroupName] = [], in state: ReplicatedState) -> MaintenanceStep {
         var step = MaintenanceStep(stop: stopping, nodes: [node])
         step.stop += outcome(of: step, in: state).state.running.filter {
             !$0.role.isEngine && $0.has(node)
@@ -197,9 +191,7 @@ struct MaintenancePlanner {
 
     // MARK: - Trials
 
-    func outcome(of step: MaintenanceStep, in state: ReplicatedState) -> (
-        preview: Preview, state: ReplicatedState
-    ) {
+    func outcome(of step: MaintenanceStep, in state: ReplicatedState) -> (preview: Preview, state: ReplicatedState) {
         var (orders, end) = ([step.orders], state)
         let preview = Preview(in: SchedulerInput(state, absent: absent)) {
             end = $0
@@ -214,9 +206,7 @@ struct MaintenancePlanner {
     }
 
     /// Whether the groups of the node go straight to finished nodes, and no group loses its own.
-    private func isDirect(_ step: MaintenanceStep, open: [NodeID], in state: ReplicatedState)
-        -> Bool
-    {
+    private func isDirect(_ step: MaintenanceStep, open: [NodeID], in state: ReplicatedState) -> Bool {
         let (preview, end) = outcome(of: step, in: state)
         let loads = preview.steps.filter { $0.kind == .load && $0.group.role?.isEngine == true }
         return !preview.interrupts && preview.stuck.isEmpty

@@ -1,5 +1,5 @@
-// Carries out the steps of `glm-agent maintain`. Before each step it waits until the cluster is calm, and asks the planner
-// again. So a second run, or a fault in the middle, needs no code of its own.
+// Carries out the steps of `glm-agent maintain`. Before each step it waits until the cluster is calm, and asks the
+// planner again. So a second run, or a fault in the middle, needs no code of its own.
 
 import Base
 import ClusterState
@@ -33,8 +33,7 @@ struct MaintenanceRun {
         let nodes = record.nodes
         return MaintenancePlanner(
             nodes: nodes,
-            absent: status.members.filter { $0.state != .alive }.map { NodeID($0.node) }
-                .filter { !nodes.contains($0) },
+            absent: status.members.filter { $0.state != .alive }.map { NodeID($0.node) }.filter { !nodes.contains($0) },
             holder: status.addressHolder,
             own: control.isLocal ? NodeID(status.node) : nil, isAllAtOnce: isAllAtOnce)
     }
@@ -47,9 +46,7 @@ struct MaintenanceRun {
             let (planner, state) = (planner(try control.status()), try control.state())
             guard let step = planner.next(record, in: state) else { break }
             guard mayInterrupt || !planner.outcome(of: step, in: state).preview.interrupts else {
-                throw CommandFailure(
-                    "the cluster has changed, and this step would interrupt the service: \(step.text)"
-                )
+                throw CommandFailure("the cluster has changed, and this step would interrupt the service: \(step.text)")
             }
             try perform(step, in: state)
         }
@@ -59,8 +56,7 @@ struct MaintenanceRun {
 
     /// After a failure. If another run has taken over, the maintenance is not this one's to suspend.
     func suspend() throws {
-        guard let agreed = try control.state().maintenance, agreed.runner == record.runner,
-            agreed.renewedAt != nil
+        guard let agreed = try control.state().maintenance, agreed.runner == record.runner, agreed.renewedAt != nil
         else { return }
         try tell(.suspend)
     }
@@ -117,8 +113,7 @@ struct MaintenanceRun {
         // The command may reboot this machine, so the others must have begun.
         let own = control.isLocal ? try control.status().node : nil
         let others = jobs.filter { $0.host.name != own }
-        var started = Dictionary(
-            uniqueKeysWithValues: try others.map { ($0.host.name, try $0.start()) })
+        var started = Dictionary(uniqueKeysWithValues: try others.map { ($0.host.name, try $0.start()) })
         for job in jobs where job.host.name == own {
             for other in others { _ = try state(of: other, whileIt: [.new], "has not begun") }
             started[job.host.name] = try job.start()
@@ -142,12 +137,8 @@ struct MaintenanceRun {
     /// Stops this run if it has lost the lease, because two runs could take two nodes down.
     private mutating func save() throws {
         let state = try control.state()
-        guard
-            saved == nil
-                || state.maintenance?.runner == record.runner && state.maintenance?.renewedAt != nil
-        else {
-            throw CommandFailure(
-                "the maintenance was ended, or another `glm-agent maintain` has taken over")
+        guard saved == nil || state.maintenance?.runner == record.runner && state.maintenance?.renewedAt != nil else {
+            throw CommandFailure("the maintenance was ended, or another `glm-agent maintain` has taken over")
         }
         try tell(.save(record))
         saved = state.nextSequence
@@ -187,21 +178,16 @@ struct MaintenanceRun {
         let others = status.members.filter {
             $0.node != node && $0.role == .voter && $0.state == .alive
         }.map(\.node)
-        guard status.leader == node,
-            let next = others.first(where: { record.done.contains(NodeID($0)) }) ?? others.last
+        guard status.leader == node, let next = others.first(where: { record.done.contains(NodeID($0)) }) ?? others.last
         else { return }
         console.out("\(node): \(next) takes over as the leader")
-        try post(
-            "/v1/members",
-            MembersBody(order: .lead, node: next, address: nil, superPod: nil, force: nil))
+        try post("/v1/members", MembersBody(order: .lead, node: next, address: nil, superPod: nil, force: nil))
         try wait { $0.leader == node ? [Pending(subject: node, state: "still leads")] : [] }
     }
 
     // MARK: - Waiting
 
-    private func follow(settling: Duration, stall: Duration, _ pending: () throws -> [Pending])
-        throws
-    {
+    private func follow(settling: Duration, stall: Duration, _ pending: () throws -> [Pending]) throws {
         var renewed = currentInstant()
         let ending = try invocation.follow(within: limit, settling: settling, stallTimeout: stall) {
             if currentInstant() - renewed >= Maintenance.renewal {
@@ -225,16 +211,15 @@ struct MaintenanceRun {
         }
     }
 
-    private func wait(settling: Duration = .zero, _ pending: (ClusterStatus) throws -> [Pending])
-        throws
-    {
+    private func wait(settling: Duration = .zero, _ pending: (ClusterStatus) throws -> [Pending]) throws {
         try follow(settling: settling, stall: Self.patience) {
             let status = try control.status()
             return try status.missingLeader.map { [$0] } ?? pending(status)
         }
     }
 
-    /// Waits until every group serves that has nodes, no generation is on its way out, and no process is left on the node.
+    /// Waits until every group serves that has nodes, no generation is on its way out, and no process is left on the
+    /// node.
     private func waitForCalm(emptying node: NodeID? = nil) throws {
         try wait(settling: .seconds(1)) { status in
             let unplaced = status.allGroups.filter(\.availability.unplaced).map(\.name)
@@ -244,16 +229,13 @@ struct MaintenanceRun {
                 .filter { !excused.contains($0.subject) }
             guard groups.isEmpty else { return groups }
             let state = try control.state()
-            let leaving =
-                state.instances.filter {
-                    $0.isRetired || $0.isPending || state.change(of: $0) != nil
-                }
+            let leaving = state.instances.filter {
+                $0.isRetired || $0.isPending || state.change(of: $0) != nil
+            }
             guard leaving.isEmpty, let node else {
                 return leaving.map {
-                    let state =
-                        $0.isPending ? "is being tested" : "hands over its requests"
-                    return Pending(
-                        subject: "\($0.name) generation \($0.generation.value)", state: state)
+                    let state = $0.isPending ? "is being tested" : "hands over its requests"
+                    return Pending(subject: "\($0.name) generation \($0.generation.value)", state: state)
                 }
             }
             return status.remains(on: node.name, state)
@@ -275,8 +257,7 @@ struct MaintenanceRun {
             case .goingDown: return pending("shuts down")
             case .rebooted, .exited(0): return []
             case .exited(let code):
-                throw CommandFailure(
-                    "\(node): the command has failed with exit code \(code)\n\(try job.output())")
+                throw CommandFailure("\(node): the command has failed with exit code \(code)\n\(try job.output())")
             case .new:
                 throw CommandFailure(try started?.complaint() ?? "\(node): the command has not run")
             case .killed:
@@ -286,8 +267,7 @@ struct MaintenanceRun {
                     return event.sequence >= saved ?? 0 && nodes.contains(NodeID(node))
                 }
                 let why = "\(node): the command was killed, and the node has not rebooted\n"
-                return hasRestarted
-                    ? [] : pending("has no result", .passing(why + (try job.output())))
+                return hasRestarted ? [] : pending("has no result", .passing(why + (try job.output())))
             }
         }
     }
@@ -301,8 +281,7 @@ struct MaintenanceRun {
             }
             guard absent.isEmpty else {
                 return absent.map {
-                    let why =
-                        "the agent of \($0) is not back. Read `journalctl -u glm-agent` there."
+                    let why = "the agent of \($0) is not back. Read `journalctl -u glm-agent` there."
                     return Pending(subject: $0, state: "has no agent yet", obstacle: .passing(why))
                 }
             }
@@ -315,9 +294,7 @@ struct MaintenanceRun {
                 let new = report.errors(on: node).filter { !tolerated.contains($0.key) }.map(\.text)
                 let why = (["\(node) does not pass the doctor:"] + new).joined(separator: "\n    ")
                 return new.first.map {
-                    Pending(
-                        subject: node, state: "does not pass the doctor: \($0)",
-                        obstacle: .passing(why))
+                    Pending(subject: node, state: "does not pass the doctor: \($0)", obstacle: .passing(why))
                 }
             }
         }
@@ -332,9 +309,7 @@ extension DoctorReport {
             $0.severity == .error && ($0.node == nil || $0.node?.name == node)
         }
         .map { ("\($0.check)", "\($0.evidence); \($0.remedy)".printable) }
-        return found
-            + (unexamined.contains(NodeID(node))
-                ? [("unexamined", "its dies cannot be examined")] : [])
+        return found + (unexamined.contains(NodeID(node)) ? [("unexamined", "its dies cannot be examined")] : [])
     }
 }
 

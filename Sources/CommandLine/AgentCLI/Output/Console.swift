@@ -80,8 +80,7 @@ struct Console {
                 && ["[0m", "[1m", "[31m", "[32m", "[33m"].contains {
                     rest.starts(with: $0.unicodeScalars)
                 }
-            let isPlain =
-                scalar == "\n" || scalar == "\t" || scalar.properties.generalCategory != .control
+            let isPlain = scalar == "\n" || scalar == "\t" || scalar.properties.generalCategory != .control
             result.append(isStyle || isPlain ? scalar : scalar == "\r" ? " " : "\u{FFFD}")
         }
         return String(result)
@@ -103,8 +102,7 @@ private func writeAll(_ bytes: [UInt8], to descriptor: Int32) {
     bytes.withUnsafeBytes { buffer in
         var rest = buffer[...]
         while !rest.isEmpty {
-            let written = Glibc.write(
-                descriptor, UnsafeRawBufferPointer(rebasing: rest).baseAddress, rest.count)
+            let written = Glibc.write(descriptor, UnsafeRawBufferPointer(rebasing: rest).baseAddress, rest.count)
             if written < 0 {
                 guard errno == EINTR || errno == EAGAIN else { return }
                 continue

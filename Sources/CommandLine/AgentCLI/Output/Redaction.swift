@@ -24,16 +24,14 @@ func redacted(_ text: String, hosts: [String], versions: [String] = []) -> Strin
           | [0-9a-f]{1,4} (?: : [0-9a-f]{1,4} ){5,7}                       # IPv6 and MAC
         ) \b
         /#
-    return withoutSecrets(text)
-        .replacing(address.ignoresCase().wordBoundaryKind(.simple)) { match -> String in
-            let isVersion = versions.contains { $0.contains(match.output) }
-            return isVersion && !names.contains(match.output)
-                ? String(match.output) : replacement(match.output)
-        }
-        .replacing(#/(://(?:<secret>@)?)([\w.\-]+)/#) { "\($0.1)\(replacement($0.2))" }
-        .replacing(#/[\w\-]+(?:\.[\w\-]+)*/#) {
-            names.contains($0.output) ? replacement($0.output) : String($0.output)
-        }
+    return withoutSecrets(text).replacing(address.ignoresCase().wordBoundaryKind(.simple)) { match -> String in
+        let isVersion = versions.contains { $0.contains(match.output) }
+        return isVersion && !names.contains(match.output) ? String(match.output) : replacement(match.output)
+    }
+    .replacing(#/(://(?:<secret>@)?)([\w.\-]+)/#) { "\($0.1)\(replacement($0.2))" }
+    .replacing(#/[\w\-]+(?:\.[\w\-]+)*/#) {
+        names.contains($0.output) ? replacement($0.output) : String($0.output)
+    }
 }
 
 /// Replaces the values of keys, tokens and passwords. The lines keep their numbers.

@@ -103,9 +103,7 @@ struct Table {
     }
 
     /// Empty if all cells of the part are empty.
-    private func line(
-        of cells: [Cell], _ part: Part, widths: [Int], colour: Bool, within width: Int?
-    ) -> [String] {
+    private func line(of cells: [Cell], _ part: Part, widths: [Int], colour: Bool, within width: Int?) -> [String] {
         var line = ""
         var (place, end) = (part.indentation, 0)
         for column in part.columns {

@@ -7,8 +7,7 @@ extension String {
 
     /// Splits the text into lines of at most that width.
     func fitted(to width: Int) -> [String] {
-        split(separator: "\n", omittingEmptySubsequences: false)
-            .flatMap { String($0).wrapped(to: width) }
+        split(separator: "\n", omittingEmptySubsequences: false).flatMap { String($0).wrapped(to: width) }
     }
 
     /// Wraps one line.

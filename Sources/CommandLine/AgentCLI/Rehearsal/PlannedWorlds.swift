@@ -26,8 +26,7 @@ struct PlannedWorlds {
                 throw CommandFailure("\(profile.name) has no group \(name)")
             }
             let spec = LaunchSpec.make(
-                profile: profile, modelPath: modelPath, plan: plan, group: name, rank: .master,
-                interface: "lo")
+                profile: profile, modelPath: modelPath, plan: plan, group: name, rank: .master, interface: "lo")
             let addresses = group.ranks.map(\.address)
             do throws(ArgumentError) {
                 let words = Array(spec.argv.dropFirst(profile.command.count))
@@ -47,8 +46,7 @@ struct PlannedWorlds {
     func answers(to prompt: String, tokens: Int) -> [String] {
         let first: [WorldShape?] = prefills.isEmpty ? [nil] : prefills.map { $0 }
         return first.map { prefill in
-            KnownAnswer.expected(
-                prompt: prompt, maxTokens: tokens, prefill: prefill, decodeOrMixed: last)
+            KnownAnswer.expected(prompt: prompt, maxTokens: tokens, prefill: prefill, decodeOrMixed: last)
         }
     }
 }

@@ -27,9 +27,7 @@ struct RehearsalAnswer {
         }
         url = service.url + "/v1/completions"
         key = try site.profile.clientKey()
-        let worlds = try PlannedWorlds(
-            groups: plan.groups, profile: site.profile,
-            modelPath: RehearsalSite.modelPath)
+        let worlds = try PlannedWorlds(groups: plan.groups, profile: site.profile, modelPath: RehearsalSite.modelPath)
         expected = worlds.answers(to: Self.prompt, tokens: Self.tokenCount)
         let names = site.profile.roles.flatMap { site.profile.arguments(of: $0) }
             .filter { $0.flag == "--served-model-name" }
@@ -49,10 +47,8 @@ struct RehearsalAnswer {
         if let key { request.headers.append("Authorization", "Bearer \(key)") }
         let response = try HTTPClient.sendAndWait(request)
         let document = try JSONValue(parsing: response.body)
-        guard response.status.isSuccess, let text = document["choices"]?[0]?["text"]?.stringValue
-        else {
-            throw CommandFailure(
-                "\(url) answered \(response.status): \(response.bodyText.prefix(300))")
+        guard response.status.isSuccess, let text = document["choices"]?[0]?["text"]?.stringValue else {
+            throw CommandFailure("\(url) answered \(response.status): \(response.bodyText.prefix(300))")
         }
         return text
     }

@@ -170,8 +170,7 @@ final class RehearsalCluster {
     /// Gives an order for the whole deployment. Returns whether a node accepts it.
     private func order(_ path: String) -> Bool {
         site.nodes.contains {
-            (try? client(of: $0).post(path, OrderBody(atOnce: true, interrupt: true)) as OrderAnswer)
-                != nil
+            (try? client(of: $0).post(path, OrderBody(atOnce: true, interrupt: true)) as OrderAnswer) != nil
         }
     }
 
@@ -220,14 +219,13 @@ final class RehearsalCluster {
         agents.contains { $0.process.pid == process.processID }
     }
 
-    /// All processes of this rehearsal, or of one node. They have its directory in their stamp, or they are shims with a shard's
-    /// directory there.
+    /// All processes of this rehearsal, or of one node. They have its directory in their stamp, or they are shims with
+    /// a shard's directory there.
     private func leftovers(in directory: String) -> [ProcessEntry] {
         ProcessTable().entries.filter { process in
             guard process.processID != getpid(), !process.hasEnded else { return false }
             let stamp = "\(Stamp.state)=\(directory)/"
-            return process.environment.contains { ($0 + "/").hasPrefix(stamp) }
-                || isShim(process, in: directory)
+            return process.environment.contains { ($0 + "/").hasPrefix(stamp) } || isShim(process, in: directory)
         }
     }
 

@@ -25,8 +25,7 @@ enum RehearsalPhase: String, CaseIterable, Sendable {
         switch self {
         case .formed:
             return answered.allSatisfy { status in
-                status.members.count == statuses.count
-                    && status.members.allSatisfy { $0.state == .alive }
+                status.members.count == statuses.count && status.members.allSatisfy { $0.state == .alive }
             }
         case .elected:
             let leaders = Set(answered.map(\.leader))

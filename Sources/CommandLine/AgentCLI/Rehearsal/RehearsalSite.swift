@@ -36,8 +36,7 @@ struct RehearsalSite {
         self.profile = profile
         nodes = (1...nodeCount).map { number in
             Node(
-                name: "node-\(number)", address: "127.0.\(network).\(number)",
-                directory: "\(directory)/node-\(number)")
+                name: "node-\(number)", address: "127.0.\(network).\(number)", directory: "\(directory)/node-\(number)")
         }
         let longest = nodes.map(\.socket.utf8.count).max() ?? 0
         guard longest <= Self.socketPathLimit else {
@@ -110,9 +109,7 @@ struct RehearsalSite {
             }
             if isFree { return network }
         }
-        throw CommandFailure(
-            "no network 127.0.x has the ports \(ports.map(String.init).joined(separator: ", ")) free"
-        )
+        throw CommandFailure("no network 127.0.x has the ports \(ports.map(String.init).joined(separator: ", ")) free")
     }
 
     /// Whether a server could bind that port now.

@@ -18,9 +18,7 @@ struct DifferenceView {
             lines.append("the profile changes from \(answer.from ?? "none") to \(answer.profile)")
         }
         for change in answer.settings where change.setting != "profile" {
-            lines.append(
-                "\(change.setting): \(change.old ?? "nothing") -> \(change.new ?? "nothing")"
-                    .printable)
+            lines.append("\(change.setting): \(change.old ?? "nothing") -> \(change.new ?? "nothing")".printable)
         }
         return lines
     }
@@ -33,8 +31,7 @@ struct DifferenceView {
         case .starts, .restarts:
             return [
                 "\(name) \(group.change == .starts ? "starts" : "changes") (generation \(group.generation.shown))"
-            ]
-                + group.ranks.flatMap(describe)
+            ] + group.ranks.flatMap(describe)
         }
     }
 
@@ -42,8 +39,7 @@ struct DifferenceView {
         let parts =
             changes(rank.difference.environment, "environment")
             + changes(rank.difference.arguments, "command") + changes(rank.difference.host, "host")
-        return ["  rank \(rank.rank)"]
-            + (parts.isEmpty ? ["    no byte differs"] : parts)
+        return ["  rank \(rank.rank)"] + (parts.isEmpty ? ["    no byte differs"] : parts)
     }
 
     private func changes(_ changes: [WordChange], _ title: String) -> [String] {

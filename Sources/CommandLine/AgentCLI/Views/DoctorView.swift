@@ -28,8 +28,7 @@ struct DoctorView {
             let renewal =
                 subject == .inventory
                 ? "it is read again after 10 s" : "it is repeated after a fault or a change"
-            return
-                "not fresh: the \(subject.rawValue) of \(nodes) is up to \(age) s old; \(renewal)"
+            return "not fresh: the \(subject.rawValue) of \(nodes) is up to \(age) s old; \(renewal)"
         }
     }
 
@@ -40,9 +39,7 @@ struct DoctorView {
             let own = findings.filter { $0.check == check }
             let bad = own.filter { $0.severity > .info }.count
             let note = bad > 1 ? "\(bad) findings" : own.first { $0.severity == .ok }?.evidence
-            table.add(
-                check.number, check.name, Table.Cell(state.rawValue, Style(severity: state)),
-                note ?? "")
+            table.add(check.number, check.name, Table.Cell(state.rawValue, Style(severity: state)), note ?? "")
         }
         return screen.lines(table)
     }

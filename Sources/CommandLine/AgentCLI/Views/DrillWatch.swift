@@ -82,8 +82,7 @@ struct DrillWatch {
             injection.processes.count > 3
             ? "\(injection.processes.count) processes"
             : "process \(injection.processes.map(String.init).joined(separator: ", "))"
-        return "\(order.title) on \(injection.node): \(processes) at "
-            + "\(injection.injectedAt)\n"
+        return "\(order.title) on \(injection.node): \(processes) at " + "\(injection.injectedAt)\n"
     }
 
     // MARK: - Reading the status
@@ -130,8 +129,7 @@ struct DrillWatch {
 
     /// The state of the drill in the form that all waiting commands use.
     var goalState: GoalState {
-        GoalState(
-            pending: result == nil ? [Pending(subject: order.what.rawValue, state: progress)] : [])
+        GoalState(pending: result == nil ? [Pending(subject: order.what.rawValue, state: progress)] : [])
     }
 
     private var progress: String {
@@ -156,8 +154,7 @@ struct DrillWatch {
         guard problem == nil else { return nil }
         if order.isOfShard {
             guard let record else {
-                return isThawedUnnoticed
-                    ? report(passed: false, why: "thawed before it was noticed") : nil
+                return isThawedUnnoticed ? report(passed: false, why: "thawed before it was noticed") : nil
             }
             let isFailed = status.allGroups.first { $0.name == group }?.state == .failed
             guard isFailed || (record.readyAt != nil && status.ready) else { return nil }
@@ -175,8 +172,7 @@ struct DrillWatch {
     private var elapsed: Duration { currentInstant() - began }
 
     func givenUp(after limit: Duration) -> DrillReport {
-        let why =
-            problem ?? "not recovered after \(limit.wholeSeconds); `glm-agent status` shows why"
+        let why = problem ?? "not recovered after \(limit.wholeSeconds); `glm-agent status` shows why"
         return report(passed: false, why: why)
     }
 

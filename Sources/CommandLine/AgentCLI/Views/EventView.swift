@@ -13,8 +13,7 @@ final class EventView {
     /// The time, kind, place and reason of the event, without a newline at the end.
     func text(of event: EventDocument) -> String {
         let generation = event.generation.map { ".g\($0)" } ?? ""
-        let place = [event.group.shown + generation, event.node.shown]
-            .filter { !$0.isEmpty }.joined(separator: " ")
+        let place = [event.group.shown + generation, event.node.shown].filter { !$0.isEmpty }.joined(separator: " ")
         placeWidth = max(placeWidth, place.count)
         let columns = [
             "\(event.time)", event.kind.rawValue.padded(to: 9), place.padded(to: placeWidth),

@@ -19,7 +19,10 @@ struct FleetPlanView {
             lines.append("the routers no longer demand a key")
         } else if old.profile.routerKey != key || !plan.staleRouters.isEmpty {
             lines.append(
-                "warning: the routers restart with the new key. A router takes only one key, so the requests of a client fail until it sends that one"
+                """
+                warning: the routers restart with the new key. \
+                A router takes only one key, so the requests of a client fail until it sends that one
+                """
             )
         }
         return (steps + lines).text
@@ -35,7 +38,10 @@ struct FleetPlanView {
         case .forget(let node) where plan.reinstalled.contains(node):
             "the cluster forgets the lost key of \(node)"
         case .forget(let node):
-            "\(node) leaves the cluster. It does not answer, so it keeps its keys until: glm-agent uninstall --nodes \(node)"
+            """
+            \(node) leaves the cluster. \
+            It does not answer, so it keeps its keys until: glm-agent uninstall --nodes \(node)
+            """
         case .startAgents(let nodes): "the agent starts on \(list(nodes))"
         case .changeFiles(let node): "\(node) replaces its files"
         case .planAgain: "the agents tell what runs, and a second plan follows"

@@ -27,16 +27,13 @@ struct InventoryView {
 
     private var dies: [String] {
         guard let dies = inventory.dies.value else { return [] }
-        var table = Table(
-            "DIE#", "CARD#", "CHIP#", "HEALTH", "HBM MB#", "°C#", "VNIC", "ADDRESS", "TLS",
-            "PROCESSES")
+        var table = Table("DIE#", "CARD#", "CHIP#", "HEALTH", "HBM MB#", "°C#", "VNIC", "ADDRESS", "TLS", "PROCESSES")
         for die in dies {
             let vnic = die.fabric.vnic.value
             table.add(
                 die.id, die.address.card, die.address.chip, health(of: die),
                 Table.Cell(
-                    die.memory.map { "\($0.usedMegabytes)" } ?? "?",
-                    die.isAtBaseline == false ? .attention : .plain),
+                    die.memory.map { "\($0.usedMegabytes)" } ?? "?", die.isAtBaseline == false ? .attention : .plain),
                 die.temperatureCelsius.map(String.init) ?? "?",
                 Table.Cell(vnic?.link.description ?? "?", vnic?.link == .up ? .plain : .attention),
                 vnic?.address ?? "", die.fabric.isTLSEnabled.value.map { $0 ? "on" : "off" } ?? "?",
@@ -54,9 +51,7 @@ struct InventoryView {
         guard let holders = inventory.holders.value, !holders.isEmpty else { return [] }
         var table = Table("HOLDER#", "NAME", "DEVICE FILES", "COMMAND")
         for holder in holders {
-            table.add(
-                holder.processID, holder.name, holder.devices.joined(separator: " "),
-                holder.commandLine)
+            table.add(holder.processID, holder.name, holder.devices.joined(separator: " "), holder.commandLine)
         }
         return screen.lines(table)
     }

@@ -46,7 +46,6 @@ extension CachedWeights {
         }
         let part = cachedBytes.map { "\(Int(Double($0) * 100 / Double(max(1, totalBytes)))) %" }
         return "weights in the page cache: \(part ?? "an unknown part") of \(size(totalBytes))"
-            + (part == nil
-                ? "; the kernel tells it only to root and to the owner of the files" : "")
+            + (part == nil ? "; the kernel tells it only to root and to the owner of the files" : "")
     }
 }

@@ -32,8 +32,7 @@ struct ObstacleView {
         findings.grouped(by: \.text).flatMap { text, alike -> [String] in
             let nodes = alike.compactMap(\.node?.name).uniqued.joined(separator: ", ")
             let line = nodes.isEmpty ? text : "\(nodes): \(text)"
-            return ["  \(line.printable)"]
-                + (withRemedy ? ["    \(alike[0].remedy.printable)"] : [])
+            return ["  \(line.printable)"] + (withRemedy ? ["    \(alike[0].remedy.printable)"] : [])
         }
     }
 }

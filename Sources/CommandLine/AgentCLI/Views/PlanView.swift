@@ -13,8 +13,7 @@ struct PlanView {
 
     var text: String {
         guard !plan.groups.isEmpty else { return (["no plan yet"] + plan.explanation).text }
-        var table = Table(
-            "GROUP", "RANK#", "NODE", "ADDRESS", "SERVES", "MEETS AT", "BOOTSTRAP", "STORE")
+        var table = Table("GROUP", "RANK#", "NODE", "ADDRESS", "SERVES", "MEETS AT", "BOOTSTRAP", "STORE")
         for group in plan.groups {
             for rank in group.ranks {
                 let first = rank.rank == 0 ? group : nil
@@ -36,8 +35,7 @@ struct MembersView {
 
     var text: String {
         var table = Table(
-            "NODE", "ADDRESS", "ROLE", "STATE", "SINCE", "DIES#", "NOT OK", "HELD", "SUPER POD",
-            "SERVER#", "SOFTWARE")
+            "NODE", "ADDRESS", "ROLE", "STATE", "SINCE", "DIES#", "NOT OK", "HELD", "SUPER POD", "SERVER#", "SOFTWARE")
         for member in answer.members {
             let inventory = member.inventory
             // A question mark means that the member could not determine the number.
@@ -58,7 +56,10 @@ struct MembersView {
             text.map { "\(members.map(\.node).joined(separator: ", ")): \($0.printable)" }
         }
         let tokens = answer.joinTokens.map {
-            "\($0.node) has an open join token until \($0.expires). To withdraw it: glm-agent members join-token \($0.node) --lifetime 1s"
+            """
+            \($0.node) has an open join token until \($0.expires). \
+            To withdraw it: glm-agent members join-token \($0.node) --lifetime 1s
+            """
         }
         return (screen.lines(table) + differences + tokens).text
     }

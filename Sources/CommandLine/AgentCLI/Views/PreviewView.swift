@@ -14,10 +14,7 @@ struct PreviewView {
         let stuck = preview.stuck.map(\.name).joined(separator: ", ")
         let rows: [(String, String?)] = [
             ("loads", loads), ("routers", routers), ("lowest capacity", capacity(preview.lowest)),
-            (
-                "capacity afterwards",
-                preview.final == preview.lowest ? nil : capacity(preview.final)
-            ),
+            ("capacity afterwards", preview.final == preview.lowest ? nil : capacity(preview.final)),
             ("without an answer", outage),
             ("stays as it is", stuck.isEmpty ? nil : "\(stuck), for lack of nodes"),
         ]
@@ -61,8 +58,7 @@ struct PreviewView {
     private var outage: String {
         guard preview.servesNow else {
             return "the service is down now, and "
-                + (preview.servesAtEnd
-                    ? "is back after these steps" : "this order alone does not bring it back")
+                + (preview.servesAtEnd ? "is back after these steps" : "this order alone does not bring it back")
         }
         guard preview.interrupts else { return "no time" }
         if let old = preview.closedEndpoint {

@@ -16,8 +16,7 @@ struct RestartsView {
             return "no group has ended since this cluster began\n"
         }
         var table = Table(
-            "TIME", "GROUP", "GEN#", "CAUSE", "PLACE", "ASKED BY", "DETECT#", "STOP#", "START#",
-            "READY#", "TOTAL#")
+            "TIME", "GROUP", "GEN#", "CAUSE", "PLACE", "ASKED BY", "DETECT#", "STOP#", "START#", "READY#", "TOTAL#")
         for restart in answer.restarts {
             let parts = RestartRecord.Part.allCases.map { seconds(restart.seconds(of: $0)) }
             table.add(
@@ -29,20 +28,16 @@ struct RestartsView {
         }
         var means = Table("GROUP", "REPAIRS#", "MEAN TIME TO REPAIR#", "ENDED BY")
         for group in answer.groups {
-            let ends = group.repairs.ends.elements.filter { $0.value > 0 }
-                .map { "\($0.name) \($0.value)" }
+            let ends = group.repairs.ends.elements.filter { $0.value > 0 }.map { "\($0.name) \($0.value)" }
             means.add(
-                group.group.name, group.repairs.count,
-                seconds(group.repairs.mttrSeconds),
-                ends.joined(separator: ", "))
+                group.group.name, group.repairs.count, seconds(group.repairs.mttrSeconds), ends.joined(separator: ", "))
         }
         return paragraphs(screen.lines(table), screen.lines(means))
     }
 
     /// The place of the first failure, such as `node-2/1 die 3`. Empty if it is unknown.
     private func place(of restart: RestartSummary) -> String {
-        restart.node.shown + (restart.rank.map { "/\($0)" } ?? "")
-            + (restart.die.map { " die \($0)" } ?? "")
+        restart.node.shown + (restart.rank.map { "/\($0)" } ?? "") + (restart.die.map { " die \($0)" } ?? "")
     }
 
     private func seconds(_ value: Double?) -> String {

@@ -72,8 +72,7 @@ extension Table.Cell {
             switch (group.state, group.availability.serving) {
             case (.degraded, true?): "degraded, serves"
             case (.degraded, false?): "degraded, down"
-            case (.ready, nil) where group.availability.isStale,
-                (.degraded, nil) where group.availability.isStale:
+            case (.ready, nil) where group.availability.isStale, (.degraded, nil) where group.availability.isStale:
                 "unwatched"
             default: group.state.rawValue
             }
@@ -83,12 +82,8 @@ extension Table.Cell {
 
 extension LossCost {
     fileprivate var text: String {
-        let time =
-            loadSeconds.map { " (\(shortDuration(.seconds($0 * Double(loadsWithoutAnswer)))))" }
-            ?? ""
-        let pause =
-            loadsWithoutAnswer == 0
-            ? "no pause" : "no answer for \(counted(loadsWithoutAnswer, "load"))\(time)"
+        let time = loadSeconds.map { " (\(shortDuration(.seconds($0 * Double(loadsWithoutAnswer)))))" } ?? ""
+        let pause = loadsWithoutAnswer == 0 ? "no pause" : "no answer for \(counted(loadsWithoutAnswer, "load"))\(time)"
         return switch outcome {
         case .full: "\(pause), then as now"
         case .reduced: "\(pause), then fewer groups"

@@ -21,16 +21,13 @@ struct StatusView {
     var text: String {
         // The summary already shows the first reason.
         let list = status.reasons.count > 1 ? reasons : []
-        return paragraphs(
-            summary(isShort: false), list, table(of: status.groups), routers, members, notes, page
-        )
+        return paragraphs(summary(isShort: false), list, table(of: status.groups), routers, members, notes, page)
     }
 
     /// The whole text. If it is higher than the screen, the summary comes again at the end.
     func text(rows: Int) -> String {
         let whole = text
-        guard whole.fitted(to: screen.width ?? 120).count > rows,
-            !status.ready || status.fallback != nil
+        guard whole.fitted(to: screen.width ?? 120).count > rows, !status.ready || status.fallback != nil
         else { return whole }
         return whole + "\n" + Array(summary(isShort: false).prefix(2)).text
     }
@@ -62,8 +59,7 @@ struct StatusView {
             if isShort { rows.removeAll { $0.0 == "outages" } }
             rows.insert(("paused", line(of: pause)), at: 2)
         }
-        let weights =
-            status.modelPath.flatMap { isShort ? nil : [("weights", $0.printable)] } ?? []
+        let weights = status.modelPath.flatMap { isShort ? nil : [("weights", $0.printable)] } ?? []
         let endpoint = status.endpoint.map { [("endpoint", $0.printable)] } ?? []
         let maintenance = status.maintenance.map { [("maintain", $0.text)] } ?? []
         return (rows + weights + endpoint + maintenance).map { "\($0.0.padded(to: 8))  \($0.1)" }
@@ -110,9 +106,7 @@ struct StatusView {
     private var members: [String] {
         var table = Table("NODE", "ADDRESS", "STATE", "SINCE")
         for member in status.members {
-            table.add(
-                member.node, member.address, Table.Cell.member(member), screen.age(of: member.since)
-            )
+            table.add(member.node, member.address, Table.Cell.member(member), screen.age(of: member.since))
             if let weights = member.cachedWeights { table.addNote(weights.text) }
             // The state already shows the order of an operator.
             for taint in member.taints where taint.cause != .order {
@@ -133,8 +127,7 @@ struct StatusView {
         guard !groups.isEmpty else {
             return [screen.styled("GROUPS", .heading), "  none planned yet"]
         }
-        var table = Table(
-            "GROUP", "RANK#", "NODE", "STATE", "GEN#", "PID#", "RESTARTS#", "SINCE", "DETAIL")
+        var table = Table("GROUP", "RANK#", "NODE", "STATE", "GEN#", "PID#", "RESTARTS#", "SINCE", "DETAIL")
         for group in groups {
             table.add(
                 group.name, "", "", Table.Cell.state(of: group), group.generation, "",
@@ -173,9 +166,7 @@ struct StatusView {
     /// The launch obstacles, each with its remedy. An obstacle that several nodes share appears once.
     private func obstacles(of group: ClusterStatus.Group) -> [String] {
         let common = group.gate.filter { $0.effect == .blocks }.grouped {
-            GateFinding(
-                .blocks, $0.check, node: nil, dies: $0.dies, evidence: $0.evidence,
-                remedy: $0.remedy)
+            GateFinding(.blocks, $0.check, node: nil, dies: $0.dies, evidence: $0.evidence, remedy: $0.remedy)
         }
         return common.map { finding, alike in
             let dies = finding.dies.isEmpty ? [] : [finding.dies.shown]
@@ -279,7 +270,6 @@ extension Table.Cell {
             return Table.Cell(text, Style(state: member.state))
         }
         return Table.Cell(
-            "\(member.state), \(cordon)",
-            member.state == .alive ? .attention : Style(state: member.state))
+            "\(member.state), \(cordon)", member.state == .alive ? .attention : Style(state: member.state))
     }
 }

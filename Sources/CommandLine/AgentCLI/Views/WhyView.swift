@@ -22,8 +22,7 @@ struct WhyView {
             return (state + restart + never).text
         }
         if showsEvidence {
-            return paragraphs(
-                summary(of: failure), state + restart, evidence(of: failure) + others)
+            return paragraphs(summary(of: failure), state + restart, evidence(of: failure) + others)
         }
         // A problem of the next generation is as urgent as the failure.
         return paragraphs(summary(of: failure), answer.hasNewProblem ? state : [])
@@ -31,7 +30,10 @@ struct WhyView {
 
     private func summary(of failure: ClusterStatus.Failure) -> [String] {
         let head =
-            "\(answer.group) is \(answer.state). Generation \(failure.generation) ended \(screen.age(of: failure.time)) ago."
+            """
+            \(answer.group) is \(answer.state). \
+            Generation \(failure.generation) ended \(screen.age(of: failure.time)) ago.
+            """
         var lines = answer.sentences(of: failure) { screen.styled($0, .bad) }
         let launch = nextLaunch.map { " The group is launched again \($0)." }
         let hint = showsEvidence ? "" : " Add -v to see more."
@@ -51,16 +53,14 @@ struct WhyView {
     /// The last restart, unless a failure of the group caused it.
     private var restart: [String] {
         guard answer.state != .stopped else { return [] }
-        return screen.text(of: answer.lastRestart, after: answer.lastFailure)
-            .map { ["", $0] } ?? []
+        return screen.text(of: answer.lastRestart, after: answer.lastFailure).map { ["", $0] } ?? []
     }
 
     private func evidence(of failure: ClusterStatus.Failure) -> [String] {
         let head = "The end of generation \(failure.generation): \(failure.why.printable)"
         guard let diagnosis = failure.diagnosis else { return [head] + lastLines(of: failure) }
         // If no log line explains the end, the last lines of the log are the best information.
-        let isUnexplained =
-            FailureKind.ends.contains(diagnosis.kind) && diagnosis.rank.value == failure.rank
+        let isUnexplained = FailureKind.ends.contains(diagnosis.kind) && diagnosis.rank.value == failure.rank
         return [head] + caveats(diagnosis) + (isUnexplained ? lastLines(of: failure) : [])
     }
 
@@ -95,8 +95,7 @@ struct WhyView {
             // The line is not shortened, because the important part is often at its end.
             if !other.line.isEmpty { table.addNote("| \(other.line)") }
         }
-        return ["", screen.styled("WHAT THE OTHER RANKS LOGGED", .heading)]
-            + screen.lines(table)
+        return ["", screen.styled("WHAT THE OTHER RANKS LOGGED", .heading)] + screen.lines(table)
     }
 
     /// The time after the first failure, such as `+0.250 s`.

@@ -16,8 +16,7 @@ struct DrainedGoal: Goal {
     func progress(at status: ClusterStatus) -> GoalState {
         let names = nodes.joined(separator: " ")
         var progress = GoalState(
-            done: "done: nothing runs on \(names)"
-                + (mayReturn ? "; afterwards: glm-agent uncordon \(names)" : ""))
+            done: "done: nothing runs on \(names)" + (mayReturn ? "; afterwards: glm-agent uncordon \(names)" : ""))
         let paused = status.paused(since: before).map(\.name)
         progress.pending = (groups(of: status).filter { !isSettled($0) }.map(\.name) + paused)
             .uniqued
@@ -35,20 +34,19 @@ struct DrainedGoal: Goal {
         return progress
     }
 
-    private func pending(_ node: String, _ status: ClusterStatus, _ obstacle: Pending.Obstacle?)
-        -> Pending?
-    {
+    private func pending(_ node: String, _ status: ClusterStatus, _ obstacle: Pending.Obstacle?) -> Pending? {
         switch status.members.first(where: { $0.node == node })?.cordon {
         case .drained: nil
         case .draining:
-            Pending(
-                subject: node, state: "is draining",
-                obstacle: silence(of: node, in: status) ?? obstacle)
+            Pending(subject: node, state: "is draining", obstacle: silence(of: node, in: status) ?? obstacle)
         case .cordoned, nil:
             Pending(
                 subject: node, state: "is no longer drained",
                 obstacle: .lasting(
-                    "the drain of \(node) has ended, by an order or because a successor has failed: `glm-agent events` shows why"
+                    """
+                    the drain of \(node) has ended, by an order or because a successor has failed: \
+                    `glm-agent events` shows why
+                    """
                 ))
         }
     }
@@ -77,8 +75,7 @@ struct DrainedGoal: Goal {
     /// Whether the group serves again, is stopped, or has no node to run on.
     private func isSettled(_ group: ClusterStatus.Group) -> Bool {
         [.ready, .degraded, .stopped].contains(group.state)
-            || group.state == .waiting
-                && (group.availability.unplaced || isForced && group.holdsRank(on: nodes))
+            || group.state == .waiting && (group.availability.unplaced || isForced && group.holdsRank(on: nodes))
     }
 
     private struct Report: Encodable {
@@ -95,8 +92,7 @@ struct DrainedGoal: Goal {
 
     func report(of status: ClusterStatus) -> (any Encodable)? {
         let groups = groups(of: status).map {
-            GroupReport(
-                group: $0.name, state: $0.state, generation: $0.generation, restart: $0.lastRestart)
+            GroupReport(group: $0.name, state: $0.state, generation: $0.generation, restart: $0.lastRestart)
         }
         return Report(drained: progress(at: status).pending.isEmpty, groups: groups)
     }

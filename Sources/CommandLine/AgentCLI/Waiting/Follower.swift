@@ -44,10 +44,7 @@ struct Follower {
     /// Since when every pending item has an obstacle.
     private var stuckSince: Instant?
 
-    init(
-        at now: Instant, limit: Duration, settling: Duration = .zero,
-        stallTimeout: Duration = Self.stallTimeout
-    ) {
+    init(at now: Instant, limit: Duration, settling: Duration = .zero, stallTimeout: Duration = Self.stallTimeout) {
         began = now
         self.limit = limit
         self.settling = settling
@@ -69,8 +66,7 @@ struct Follower {
         }
         reachedSince = progress.pending.isEmpty ? reachedSince ?? now : nil
         lastingSince = lasting.isEmpty ? nil : lastingSince ?? now
-        let isStuck =
-            !progress.pending.isEmpty && progress.pending.allSatisfy { $0.obstacle != nil }
+        let isStuck = !progress.pending.isEmpty && progress.pending.allSatisfy { $0.obstacle != nil }
         stuckSince = isStuck ? stuckSince ?? now : nil
     }
 
@@ -93,7 +89,8 @@ struct Follower {
         guard now - began >= limit else { return nil }
         let missing = progress.pending.map { "\($0.subject): \($0.state)" }.joined(separator: "; ")
         return .late(
-            "not done within \(limit < .seconds(600) ? limit.wholeSeconds : shortDuration(limit)); still missing: \(missing)\n"
+            "not done within \(limit < .seconds(600) ? limit.wholeSeconds : shortDuration(limit)); "
+                + "still missing: \(missing)\n"
                 + "  An accepted order remains in force. `glm-agent status` shows the progress. To wait longer, "
                 + "use --timeout.")
     }
@@ -105,8 +102,7 @@ struct Follower {
         progress.pending.map { pending in
             let since = pending.since ?? firstSeen[pending.subject] ?? wall
             let progress = pending.progress.isEmpty ? "" : " (\(pending.progress))"
-            return "  \(pending.subject): \(pending.state)\(progress), "
-                + "for \(shortDuration(wall - since))"
+            return "  \(pending.subject): \(pending.state)\(progress), " + "for \(shortDuration(wall - since))"
         }
     }
 }

@@ -12,8 +12,7 @@ extension OptionSpec {
     static let wait = OptionSpec("wait", "wait until it is done (this is the default)")
     static let noWait = OptionSpec("no-wait", "return when the cluster has accepted the order")
     static let waitLimit = OptionSpec(
-        "timeout", value: "DURATION",
-        "how long to wait, such as 90s or 2h (default: 12h); then exit code 8")
+        "timeout", value: "DURATION", "how long to wait, such as 90s or 2h (default: 12h); then exit code 8")
 
     /// The options of all orders that wait.
     static let waiting: [OptionSpec] = [.wait, .noWait, .waitLimit]
@@ -67,8 +66,7 @@ extension Invocation {
         }
         prose?.out(answer.text)
         try awaitOrder()
-        return try wait(
-            for: goal(answer, before), within: limit, settling: .seconds(1), answer: agreed)
+        return try wait(for: goal(answer, before), within: limit, settling: .seconds(1), answer: agreed)
     }
 
     /// The agent may not have applied the order yet.
@@ -93,8 +91,7 @@ extension Invocation {
                 let seen = try control.status()
                 status = seen
                 lastHeard = currentInstant()
-                return seen.missingLeader.map { GoalState(pending: [$0]) }
-                    ?? goal.progress(at: seen)
+                return seen.missingLeader.map { GoalState(pending: [$0]) } ?? goal.progress(at: seen)
             } catch let error as CommandFailure {
                 // A restarted agent answers again within seconds.
                 guard error.mayPass, currentInstant() - lastHeard < Follower.stallTimeout else {
@@ -127,8 +124,7 @@ extension Invocation {
         within limit: Duration, settling: Duration = .zero,
         stallTimeout: Duration = Follower.stallTimeout, _ progress: () throws -> GoalState
     ) throws -> Ending {
-        var follower = Follower(
-            at: currentInstant(), limit: limit, settling: settling, stallTimeout: stallTimeout)
+        var follower = Follower(at: currentInstant(), limit: limit, settling: settling, stallTimeout: stallTimeout)
         let view = LiveView(console)
         let isShown = !isJSON
 
@@ -150,16 +146,12 @@ extension Invocation {
 }
 
 /// Repeats a request while the cluster elects a leader.
-func patiently<Answer>(for limit: Duration = Follower.stallTimeout, _ request: () throws -> Answer)
-    throws -> Answer
-{
+func patiently<Answer>(for limit: Duration = Follower.stallTimeout, _ request: () throws -> Answer) throws -> Answer {
     let deadline = currentInstant() + limit
     while true {
         do {
             return try request()
-        } catch let error as CommandFailure
-            where error.isUnavailable && currentInstant() < deadline
-        {
+        } catch let error as CommandFailure where error.isUnavailable && currentInstant() < deadline {
             usleep(250_000)
         }
     }

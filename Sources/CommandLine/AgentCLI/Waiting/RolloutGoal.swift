@@ -25,7 +25,10 @@ struct RolloutGoal: Goal {
                 return GoalState(done: "done: the fallback runs until you apply the file again")
             }
             let why =
-                "the deployment does not fit or keeps failing on the usable nodes, so its fallback runs: see `glm-agent status`"
+                """
+                the deployment does not fit or keeps failing on the usable nodes, so its fallback runs: \
+                see `glm-agent status`
+                """
             return GoalState(pending: [
                 Pending(subject: "the change", state: "has ended", obstacle: .lasting(why))
             ])
@@ -40,9 +43,7 @@ struct RolloutGoal: Goal {
             progress.pending = status.groups.filter {
                 $0.tests == .pending && !failing.contains($0.name)
             }.map {
-                Pending(
-                    subject: $0.name,
-                    state: "waits for its first right answer, behind the requests of users")
+                Pending(subject: $0.name, state: "waits for its first right answer, behind the requests of users")
             }
         }
         let awaited = status.allGroups.filter { group in
@@ -156,9 +157,7 @@ extension GoalState {
             pending[index].obstacle = obstacle
         }
         pending += rollout.pending.filter { !begun.contains($0) }.map {
-            Pending(
-                subject: $0, state: "still to come" + (waits.isEmpty ? "" : ", \(waits)"),
-                obstacle: obstacle)
+            Pending(subject: $0, state: "still to come" + (waits.isEmpty ? "" : ", \(waits)"), obstacle: obstacle)
         }
         pending += rollout.predecessors.map {
             Pending($0, obstacle: $0.state == .serving ? obstacle : nil)
@@ -182,8 +181,6 @@ extension Pending {
         let lines =
             [undone.text.printable] + (cause ?? [])
             + ["The deployment before it is in force again. The log: glm-agent logs \(log)"]
-        self.init(
-            subject: "the change", state: "is rolled back",
-            obstacle: .lasting(lines.joined(separator: "\n  ")))
+        self.init(subject: "the change", state: "is rolled back", obstacle: .lasting(lines.joined(separator: "\n  ")))
     }
 }

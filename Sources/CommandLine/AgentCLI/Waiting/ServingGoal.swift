@@ -29,9 +29,7 @@ struct ServingGoal: Goal {
             progress.pending = [Pending(subject: group ?? "the deployment", state: why)]
         } else if !acceptsFallback, status.fallback != nil || status.service.cause == .fallback {
             progress.pending = [
-                Pending(
-                    subject: "the wanted deployment", state: "does not serve yet; its fallback runs"
-                )
+                Pending(subject: "the wanted deployment", state: "does not serve yet; its fallback runs")
             ]
         } else {
             progress.pending = groups.compactMap { pending($0, status) }
@@ -52,8 +50,7 @@ struct ServingGoal: Goal {
         case .degraded where isNew && group.tests == .failing && status.rollout == nil:
             return Pending(
                 subject: name, state: "does not serve: \(why)",
-                obstacle: .passing(
-                    "\(name) has never answered: \(why)\n  `glm-agent why` shows what to do."))
+                obstacle: .passing("\(name) has never answered: \(why)\n  `glm-agent why` shows what to do."))
         case .stopped:
             return skipsStopped ? nil : .stopped(name, start: "glm-agent start \(name)")
         case .failed:
@@ -93,18 +90,16 @@ struct ServingGoal: Goal {
         return Pending(
             subject: group.name, state: "waits for its first right answer",
             obstacle: isFinal
-                ? .passing(
-                    "the answers are unverified: \(why)\n  What to do: \(TestReport.remedy).") : nil
+                ? .passing("the answers are unverified: \(why)\n  What to do: \(TestReport.remedy).") : nil
         )
     }
 
     /// The obstacle if the group waits for a node whose agent is gone and there is no spare.
-    private func missingNode(
-        of group: ClusterStatus.Group, _ status: ClusterStatus
-    ) -> Pending.Obstacle? {
+    private func missingNode(of group: ClusterStatus.Group, _ status: ClusterStatus) -> Pending.Obstacle? {
         if group.state == .waiting, group.availability.unplaced {
             return .passing(
-                "\(group.name) waits \(group.why.printable)\n  Start the missing agents (`systemctl start glm-agent` there), "
+                "\(group.name) waits \(group.why.printable)\n  Start the missing agents "
+                    + "(`systemctl start glm-agent` there), "
                     + "uncordon nodes, or add a node with `glm-agent apply`.")
         }
         guard [.waiting, .stopping].contains(group.state), !status.hasSpare else {

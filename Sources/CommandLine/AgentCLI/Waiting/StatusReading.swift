@@ -10,8 +10,7 @@ extension ClusterStatus {
 
     /// The newest generation of every group, by name.
     var generations: [String: UInt64] {
-        Dictionary(
-            allGroups.map { ($0.name, $0.generation) }, uniquingKeysWith: { first, _ in first })
+        Dictionary(allGroups.map { ($0.name, $0.generation) }, uniquingKeysWith: { first, _ in first })
     }
 
     /// How the agent of a node is absent, and since when; nil if it is present or unknown.

@@ -26,8 +26,7 @@ struct StoppedGoal: Goal {
         }
         let old = (status.rollout?.predecessors ?? []).filter { group == nil || $0.group == group }
         return GoalState(
-            pending: pending + old.map { Pending($0) },
-            done: "done: \(group ?? "the deployment") has stopped")
+            pending: pending + old.map { Pending($0) }, done: "done: \(group ?? "the deployment") has stopped")
     }
 
     private func pending(
@@ -48,8 +47,7 @@ struct StoppedGoal: Goal {
         guard rank.pid != nil || rank.state == .starting else { return nil }
         let process = rank.pid.map { " (process \($0))" } ?? ""
         return Pending(
-            subject: subject, state: "still runs\(process)",
-            since: rank.state == .stopping ? rank.since : nil)
+            subject: subject, state: "still runs\(process)", since: rank.state == .stopping ? rank.since : nil)
     }
 }
 
@@ -57,7 +55,6 @@ extension Pending {
     fileprivate static func startedAgain(_ group: String) -> Pending {
         Pending(
             subject: group, state: "was started again",
-            obstacle: .lasting(
-                "somebody has started \(group) again: `glm-agent events` shows when"))
+            obstacle: .lasting("somebody has started \(group) again: `glm-agent events` shows when"))
     }
 }

@@ -20,9 +20,7 @@ extension CommandSpec {
             .randomWeights,
         ],
         positionals: [
-            PositionalSpec(
-                "URL", repeats: true, completion: .none,
-                "a router, or the node with rank 0 of an engine")
+            PositionalSpec("URL", repeats: true, completion: .none, "a router, or the node with rank 0 of an engine")
         ],
         ownExitCodes: [.notReady, .timedOut],
         examples: [
@@ -35,22 +33,18 @@ extension CommandSpec {
 
 extension OptionSpec {
     fileprivate static let firstResult = OptionSpec(
-        "once",
-        "end at the first result; exit code 0 if the answers are right, or --no-tests sees no fault"
+        "once", "end at the first result; exit code 0 if the answers are right, or --no-tests sees no fault"
     )
     fileprivate static let resultLimit = OptionSpec(
-        "timeout", value: "DURATION",
-        "end after this time, such as 90s (default: never; with --once, 6m)")
+        "timeout", value: "DURATION", "end after this time, such as 90s (default: never; with --once, 6m)")
     fileprivate static let clientKey = OptionSpec(
         "api-key-file", value: "FILE", completion: .file, "send the key in this file")
-    fileprivate static let noTests = OptionSpec(
-        "no-tests", "only read; send no request that generates a token")
+    fileprivate static let noTests = OptionSpec("no-tests", "only read; send no request that generates a token")
     fileprivate static let recording = OptionSpec(
         "record", value: "FILE", completion: .file,
         "append the results of the tests to this file, without prompts, keys or addresses")
     fileprivate static let loadTime = OptionSpec(
-        "load-time", value: "DURATION",
-        "how long a group takes to start; the agent's waits grow with it (default: 6m)")
+        "load-time", value: "DURATION", "how long a group takes to start; the agent's waits grow with it (default: 6m)")
     fileprivate static let randomWeights = OptionSpec(
         "random-weights", "the model is not trained, so its own first answers count as right")
 }
@@ -60,8 +54,7 @@ private func watchService(_ invocation: Invocation) throws -> ExitCode {
     let endpoints = try arguments.positionals.map(invocation.endpoint(ofURL:)).uniqued
     let isOnce = arguments.has(.firstResult)
     // Without the counters of progress, a hang shows only after five minutes.
-    let limit =
-        isOnce || arguments.has(.resultLimit) ? try invocation.waitLimit(or: .seconds(360)) : nil
+    let limit = isOnce || arguments.has(.resultLimit) ? try invocation.waitLimit(or: .seconds(360)) : nil
     let end = limit.map { currentInstant() + $0 }
     let session = try WatchSession(
         invocation.watchSettings(), on: Loop(), apiKey: invocation.keyOfService(),
@@ -134,14 +127,10 @@ extension Invocation {
             throw misuse("a URL must not have a password; use --api-key-file")
         }
         guard !rest.contains("://") else {
-            throw misuse(
-                "\(url): `watch` speaks plain HTTP; give the URL of the router itself, or of the engines"
-            )
+            throw misuse("\(url): `watch` speaks plain HTTP; give the URL of the router itself, or of the engines")
         }
         let server = String(rest.prefix { $0 != "/" })
-        guard let endpoint = Endpoint(parsing: server),
-            endpoint.host.isSafeName || server.hasPrefix("[")
-        else {
+        guard let endpoint = Endpoint(parsing: server), endpoint.host.isSafeName || server.hasPrefix("[") else {
             throw misuse("\(url) needs a host and a port, such as http://127.0.0.1:6688")
         }
         return endpoint
@@ -149,8 +138,7 @@ extension Invocation {
 
     fileprivate func watchSettings() throws -> ServiceWatch.Settings {
         if arguments.has(.noTests), arguments.has(.recording) {
-            throw misuse(
-                "--record writes the results of tests, so it does not work with --no-tests")
+            throw misuse("--record writes the results of tests, so it does not work with --no-tests")
         }
         var settings = ServiceWatch.Settings()
         settings.sendsTests = !arguments.has(.noTests)

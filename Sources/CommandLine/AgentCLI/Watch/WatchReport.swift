@@ -81,8 +81,7 @@ struct WatchReport: Encodable {
             items.isEmpty ? nil : "\(what) \(items.joined(separator: ", ")). \(why)"
         }
         return [
-            watch.settings.sendsTests
-                ? nil : "wrong text, lost answers and blocked transfers. Only a test shows them.",
+            watch.settings.sendsTests ? nil : "wrong text, lost answers and blocked transfers. Only a test shows them.",
             spot(
                 "the answers of users and the failed transfers of",
                 names { $0.metrics?.reading == .off },
@@ -129,9 +128,7 @@ struct WatchView {
             for note in [group.reason, group.agent].compactMap({ $0 }) { table.addNote(note) }
             for rank in group.dpRanks where showsAllRanks || style(of: rank.answers) == .bad {
                 let age = rank.lastRightAnswer.map { screen.age(of: $0) + " ago" } ?? "-"
-                table.add(
-                    "  DP rank \(rank.rank)", cell(rank.answers), age, rank.running, rank.waiting,
-                    "")
+                table.add("  DP rank \(rank.rank)", cell(rank.answers), age, rank.running, rank.waiting, "")
             }
         }
         return screen.lines(table)

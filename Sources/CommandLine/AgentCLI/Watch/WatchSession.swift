@@ -26,9 +26,7 @@ final class WatchSession {
     private var failure: CommandFailure?
     private var startedAt = Instant.zero
 
-    init(_ settings: ServiceWatch.Settings, on loop: Loop, apiKey: String?, recording: OpenFile?)
-        throws
-    {
+    init(_ settings: ServiceWatch.Settings, on loop: Loop, apiKey: String?, recording: OpenFile?) throws {
         let http = try HTTPClient(loop)
         self.loop = loop
         self.recording = recording
@@ -41,9 +39,7 @@ final class WatchSession {
     }
 
     var report: WatchReport {
-        WatchReport(
-            watch, skippedWorkers: discovery.skippedWorkers.values.joined().sorted(),
-            at: loop.wallTime)
+        WatchReport(watch, skippedWorkers: discovery.skippedWorkers.values.joined().sorted(), at: loop.wallTime)
     }
 
     /// The report must say which engines have no metrics, so the result waits for their first reading.
@@ -68,9 +64,7 @@ final class WatchSession {
         ]
         metrics.start(
             engines: { [weak self] in
-                Dictionary(
-                    uniqueKeysWithValues: (self?.engines ?? []).map { ($0.shard, [$0.server.http]) }
-                )
+                Dictionary(uniqueKeysWithValues: (self?.engines ?? []).map { ($0.shard, [$0.server.http]) })
             },
             onChange: { [weak self] readings in
                 for reading in readings {
@@ -144,8 +138,7 @@ final class WatchSession {
         do {
             try recording.write(Array((record.json.compact + "\n").utf8))
         } catch {
-            failure = CommandFailure(
-                "the recording has failed: \(error)", whatToDo: "Give --record another file.")
+            failure = CommandFailure("the recording has failed: \(error)", whatToDo: "Give --record another file.")
         }
     }
 }

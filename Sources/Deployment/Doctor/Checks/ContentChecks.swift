@@ -6,8 +6,7 @@ import Base
 extension NodeExamination {
     /// Nil if the engine loads its model from another place.
     fileprivate var contents: ModelContents? {
-        guard let digest = inventory.weights.value, !digest.files.isEmpty,
-            model?.path ?? digest.path == digest.path
+        guard let digest = inventory.weights.value, !digest.files.isEmpty, model?.path ?? digest.path == digest.path
         else { return nil }
         return digest.contents
     }
@@ -44,8 +43,8 @@ extension Checker {
         }
     }
 
-    /// An engine may leave out layers for speculative decoding or for images. A tenth is allowed for them. Weights
-    /// that are quantised during the load need less than their files.
+    /// An engine may leave out layers for speculative decoding or for images. A tenth is allowed for them. Weights that
+    /// are quantised during the load need less than their files.
     private mutating func checkFit(_ node: NodeID, _ found: NodeExamination) {
         let sizes = (found.inventory.dies.value ?? []).compactMap(\.memory?.totalMegabytes)
         guard let contents = found.contents, let options = found.model, let dies = options.dies,
@@ -87,8 +86,7 @@ extension FileDefect {
     }
 
     fileprivate var remedy: String {
-        let copy =
-            "download it again, or run glm-agent weights --from NODE with a node that has it"
+        let copy = "download it again, or run glm-agent weights --from NODE with a node that has it"
         return switch (kind, part) {
         case (.pointer, _): "run git lfs pull in the directory of the weights"
         case (.unreadable, _): "make the file readable"

@@ -62,27 +62,21 @@ extension Checker {
         }
     }
 
-    private mutating func checkMemory(
-        _ node: NodeID, _ die: Die, _ found: NodeExamination, _ own: Set<Int32>
-    ) {
+    private mutating func checkMemory(_ node: NodeID, _ die: Die, _ found: NodeExamination, _ own: Set<Int32>) {
         guard let memory = die.memory else {
             return report(.unknown, node, die: die.id, "its memory cannot be read")
         }
-        guard !die.processes.contains(where: { own.contains($0.processID) }),
-            found.idle.isIdle(die) == false
+        guard !die.processes.contains(where: { own.contains($0.processID) }), found.idle.isIdle(die) == false
         else { return }
         report(
             die.isAtBaseline == true ? .risk : .error, node, die: die.id,
             "\(memory.usedMegabytes) MB of memory are in use, but no process owns them",
-            remedy: "look for the process as root (fuser -v /dev/davinci\(die.id)), also in "
-                + "containers")
+            remedy: "look for the process as root (fuser -v /dev/davinci\(die.id)), also in " + "containers")
     }
 
     /// Reports processes that have a manager device open but no die. They only query the driver, for example for
     /// monitoring, and do not disturb a launch. If the driver does not answer at all, they are the first suspects.
-    private mutating func checkManagers(
-        _ node: NodeID, _ inventory: NodeInventory, _ own: Set<Int32>
-    ) {
+    private mutating func checkManagers(_ node: NodeID, _ inventory: NodeInventory, _ own: Set<Int32>) {
         let isAnswered = inventory.dies.value != nil
         for holder in inventory.holders.value ?? []
         where holder.dies.isEmpty && !own.contains(holder.processID) {
@@ -90,22 +84,16 @@ extension Checker {
                 isAnswered ? .info : .warning, node,
                 "\(holder.devices.joined(separator: ", ")) held by process \(holder.processID) "
                     + "(\(holder.name)), which has no die",
-                remedy: isAnswered
-                    ? ""
-                    : "find out what it is (ps -fp \(holder.processID)): it may block npu-smi")
+                remedy: isAnswered ? "" : "find out what it is (ps -fp \(holder.processID)): it may block npu-smi")
         }
     }
 
     /// Reports why npu-smi lists no dies. If device files exist, the same problem may also stop the engines.
-    private mutating func reportUnlisted(
-        _ node: NodeID, _ inventory: NodeInventory
-    ) {
+    private mutating func reportUnlisted(_ node: NodeID, _ inventory: NodeInventory) {
         guard let gap = inventory.dies.gap else { return }
         let stops: Set<ToolComplaint.Kind> = [.notInitialized, .deviceUsed, .noSuchCard]
         let isStopped = gap.kind == .timedOut || gap.complaint.map(stops.contains) == true
-        report(
-            node, gap: gap,
-            as: isStopped && !inventory.deviceFiles.isEmpty ? .risk : .unknown)
+        report(node, gap: gap, as: isStopped && !inventory.deviceFiles.isEmpty ? .risk : .unknown)
     }
 
     /// Reports an abandoned shard, once for all its dies. It also uses ports and memory of the host, so it is reported
@@ -126,9 +114,7 @@ extension Checker {
     }
 
     /// The processes that use the die according to npu-smi or to the device files.
-    private func foreignHolders(
-        of id: DieID, _ die: Die?, _ inventory: NodeInventory
-    ) -> [(id: Int32, name: String)] {
+    private func foreignHolders(of id: DieID, _ die: Die?, _ inventory: NodeInventory) -> [(id: Int32, name: String)] {
         let files = (inventory.holders.value ?? []).filter { $0.dies.contains(id) }
         let owners = owners(in: inventory)
         let processes = die?.processes ?? []
@@ -138,8 +124,7 @@ extension Checker {
         }
         // Every rank also opens dies of other ranks as a visitor. A visitor that owns no die is not a rank but a
         // leftover process.
-        let peerContexts = Set(processes.filter(\.isPeerContext).map(\.processID))
-            .intersection(owners)
+        let peerContexts = Set(processes.filter(\.isPeerContext).map(\.processID)).intersection(owners)
         let holding = files.filter { !peerContexts.contains($0.processID) }
         return holding.map { ($0.processID, $0.name) } + listed.map { ($0.processID, $0.name) }
     }
@@ -158,8 +143,7 @@ extension Checker {
         guard let dies = inventory.dies.value else {
             if inventory.deviceFiles.isEmpty, inventory.pciFunctions.value?.isEmpty == false {
                 report(
-                    .warning, node, "the bus shows NPUs, but they have no device files",
-                    remedy: Self.deviceFileRemedy)
+                    .warning, node, "the bus shows NPUs, but they have no device files", remedy: Self.deviceFileRemedy)
             }
             return reportUnlisted(node, inventory)
         }
@@ -174,10 +158,10 @@ extension Checker {
         guard die.health != .ok || !codes.isEmpty else { return }
         let details = (codes + die.errorInformation).joined(separator: ", ")
         let evidence = "health is \(die.health)" + (details.isEmpty ? "" : ": \(details)")
-        let lookUp =
-            "look up the codes in the Health Management Fault Definition for this driver (support.huawei.com)"
+        let lookUp = "look up the codes in the Health Management Fault Definition for this driver (support.huawei.com)"
         let reset =
-            "drain the node, and reset the die: npu-smi set -t reset -i \(die.address.card) -c \(die.address.chip) -m 1. "
+            "drain the node, and reset the die: npu-smi set -t reset -i \(die.address.card) -c "
+            + "\(die.address.chip) -m 1. "
             + "That resets all dies of the node. If the fault returns, the card needs service"
         let (severity, remedy): (Severity, String) =
             switch (die.fault, die.health) {
@@ -210,8 +194,7 @@ extension Checker {
             guard ever > 0 || pages > 0 else { return }
             report(
                 .info, node, die: die.id,
-                "before this boot, ECC could not correct \(ever) memory errors; "
-                    + "\(pages) pages isolated")
+                "before this boot, ECC could not correct \(ever) memory errors; " + "\(pages) pages isolated")
         case .unknown(let gap) where gap.kind == .notAsked: break
         case .unknown(let gap):
             report(.info, node, die: die.id, "ECC counts are unknown: \(gap.detail)")
@@ -242,8 +225,7 @@ extension Checker {
         let inventory = found.inventory
         let isA3 = (inventory.pciFunctions.value ?? []).contains { $0.device == "d803" }
         let functions = (inventory.pciFunctions.value ?? []).reduce(0) { $0 &+ $1.count }
-        let expected = Swift.max(
-            isA3 ? 16 : 0, functions, inventory.deviceFiles.count, inventory.cardCount.value ?? 0)
+        let expected = Swift.max(isA3 ? 16 : 0, functions, inventory.deviceFiles.count, inventory.cardCount.value ?? 0)
         guard dies.count < expected else { return }
         let listed = Set(dies.map(\.id))
         let missing = (0..<Swift.min(expected, 64)).map { DieID($0) }.filter {

@@ -43,9 +43,7 @@ extension Checker {
     }
 
     /// HCCL reads `eth1` as a prefix, which also matches `eth10`. `=eth1` is an exact name.
-    private mutating func checkInterfaceName(
-        _ node: NodeID, _ found: NodeExamination, _ shard: PlannedShard
-    ) {
+    private mutating func checkInterfaceName(_ node: NodeID, _ found: NodeExamination, _ shard: PlannedShard) {
         guard let name = found.value(of: "HCCL_SOCKET_IFNAME", in: shard),
             !name.isEmpty, !name.hasPrefix("="), !name.hasPrefix("^")
         else { return }
@@ -57,9 +55,7 @@ extension Checker {
             remedy: "write =\(name)")
     }
 
-    private mutating func checkTimeouts(
-        _ node: NodeID, _ found: NodeExamination, _ shard: PlannedShard
-    ) {
+    private mutating func checkTimeouts(_ node: NodeID, _ found: NodeExamination, _ shard: PlannedShard) {
         let mode = found.value(of: "HCCL_OP_EXPANSION_MODE", in: shard)
         let limit = found.value(of: "HCCL_EXEC_TIMEOUT", in: shard)
         if mode == "AIV", let limit, let seconds = Int(limit), seconds == 0 || seconds > 1091 {
@@ -68,9 +64,7 @@ extension Checker {
                 "HCCL_EXEC_TIMEOUT=\(limit) with HCCL_OP_EXPANSION_MODE=AIV means 1091 s",
                 remedy: "give a number from 1 to 1091")
         }
-        if let connect = found.value(of: "HCCL_CONNECT_TIMEOUT", in: shard),
-            !(120...7200).contains(Int(connect) ?? 0)
-        {
+        if let connect = found.value(of: "HCCL_CONNECT_TIMEOUT", in: shard), !(120...7200).contains(Int(connect) ?? 0) {
             report(
                 .error, node,
                 "HCCL_CONNECT_TIMEOUT=\(connect) is not within 120 to 7200 s",
@@ -168,9 +162,7 @@ extension Checker {
             }
         }
         guard let first = values.first?.value else { return "no shard has one" }
-        compare(
-            .error, name, values,
-            remedy: "give prefill and decode the same store")
+        compare(.error, name, values, remedy: "give prefill and decode the same store")
         guard let port = first.split(separator: ":").last.flatMap({ UInt16($0) }),
             let start = first.firstRange(of: "://")?.upperBound
         else {
@@ -187,22 +179,17 @@ extension Checker {
         if (15000...25000).contains(port) {
             report(
                 .info, nil,
-                "port \(port) is in 15000-25000, where MemFabric uses random ports; a start may "
-                    + "find it taken")
+                "port \(port) is in 15000-25000, where MemFabric uses random ports; a start may " + "find it taken")
         }
         return first
     }
 
     /// Reports an error if the address of a shared transfer store does not belong to a node that can run it. It uses
     /// the address that each node reports about itself.
-    private mutating func checkStoreOwner(
-        _ url: String, at address: String
-    ) {
+    private mutating func checkStoreOwner(_ url: String, at address: String) {
         let prefills = answered.filter { $0.found.shards.contains { $0.role == .prefill } }
         let owners = prefills + answered.filter { $0.found.shards.contains { $0.role == .store } }
-        guard prefills.allSatisfy(sharesStore),
-            !owners.contains(where: { $0.found.address == address })
-        else { return }
+        guard prefills.allSatisfy(sharesStore), !owners.contains(where: { $0.found.address == address }) else { return }
         let silent = cluster.silent
         if !silent.isEmpty, !answered.contains(where: { $0.found.address == address }) {
             report(

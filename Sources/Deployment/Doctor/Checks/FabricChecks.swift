@@ -62,17 +62,14 @@ extension Checker {
     }
 
     private mutating func reportUnknown(_ subject: String, _ node: NodeID, _ die: Die, _ gap: Gap) {
-        report(
-            .unknown, node, die: die.id, gap.evidence(about: subject),
-            remedy: gap.complaint?.remedy ?? "")
+        report(.unknown, node, die: die.id, gap.evidence(about: subject), remedy: gap.complaint?.remedy ?? "")
     }
 
     private mutating func checkVNIC(_ node: NodeID, _ die: Die) {
         switch die.fabric.vnic {
         case .known(let vnic) where vnic.link == .up:
             // Pings and HCCL use the address that is calculated from the SDID.
-            guard let computed = die.place.value?.sdid.vnicAddress, computed != vnic.address
-            else { return }
+            guard let computed = die.place.value?.sdid.vnicAddress, computed != vnic.address else { return }
             report(
                 .warning, node, die: die.id,
                 "virtual NIC has \(vnic.address), but its SDID requires \(computed)",
@@ -112,8 +109,7 @@ extension Checker {
         for (node, die, isOn) in switches where isOn != usual {
             report(
                 .error, node, die: die,
-                "TLS switch is \(isOn ? "on" : "off"), while most dies have it "
-                    + "\(usual ? "on" : "off")",
+                "TLS switch is \(isOn ? "on" : "off"), while most dies have it " + "\(usual ? "on" : "off")",
                 remedy:
                     "set the same value on all dies: hccn_tool -i DIE -tls -s enable \(usual ? 1 : 0)"
             )

@@ -53,8 +53,7 @@ extension Checker {
         }
         checkHugePages()
         compare(
-            .info, "kernel",
-            values(\.inventory.kernel.release.value), remedy: "nothing, if the driver supports both"
+            .info, "kernel", values(\.inventory.kernel.release.value), remedy: "nothing, if the driver supports both"
         )
         return "as in the publication, and no virtual machine"
     }
@@ -75,14 +74,11 @@ extension Checker {
             .warning, "transparent huge pages", values,
             remedy: "write one word into /sys/kernel/mm/transparent_hugepage/enabled everywhere")
         for (node, value) in values where value == "never" {
-            report(
-                .info, node,
-                "transparent huge pages are off: access to large buffers of the host is slower")
+            report(.info, node, "transparent huge pages are off: access to large buffers of the host is slower")
         }
     }
 
-    private static let tuningRemedy =
-        "host_tuning: apply in agent.yaml sets what the profile asks for"
+    private static let tuningRemedy = "host_tuning: apply in agent.yaml sets what the profile asks for"
 
     /// Checks the kernel version and the hypervisor, which no setting can change.
     private mutating func checkMachine(_ node: NodeID, _ kernel: KernelState) {
@@ -122,9 +118,7 @@ extension Checker {
                 continue
             }
             if value > limit {
-                report(
-                    .warning, node, "\(name) is \(value)",
-                    remedy: "\(remedy); or sysctl -w \(name)=0")
+                report(.warning, node, "\(name) is \(value)", remedy: "\(remedy); or sysctl -w \(name)=0")
             }
         }
     }

@@ -50,8 +50,7 @@ extension Checker {
     /// Part of check 8. An operator may give a container only some dies on purpose.
     mutating func checkDevicesOfContainers() {
         for (node, found) in answered {
-            guard let missing = found.inventory.image?.value?.missingDevices, !missing.isEmpty
-            else { continue }
+            guard let missing = found.inventory.image?.value?.missingDevices, !missing.isEmpty else { continue }
             let hasDie = found.inventory.deviceFiles.contains {
                 !missing.contains("/dev/davinci\($0.value)")
             }

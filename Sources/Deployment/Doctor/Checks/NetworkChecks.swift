@@ -83,8 +83,7 @@ extension Checker {
             report(
                 !cluster.isOneGroup || isPeer && (searched != nil || isCutOff) ? .error : .warning,
                 dial.from,
-                "cannot reach \(dial.endpoint) of \(dial.to)"
-                    + (searched.map { " (\($0))" } ?? "") + ": \(failure)",
+                "cannot reach \(dial.endpoint) of \(dial.to)" + (searched.map { " (\($0))" } ?? "") + ": \(failure)",
                 remedy: searched.map { "look for \(filter): all of \($0.range) must be open" }
                     ?? "look for \(filter), and check the route")
         }
@@ -121,8 +120,7 @@ extension Checker {
                 report(
                     rule.isForAll ? .warning : .info, node,
                     "a packet filter rejects packets: \(rule.text)",
-                    remedy: rule.isForAll
-                        ? "add a rule before it that accepts the planned ports" : "")
+                    remedy: rule.isForAll ? "add a rule before it that accepts the planned ports" : "")
             }
         case .unknown(let gap) where [.notAsked, .notInstalled].contains(gap.kind): break
         case .unknown(let gap):
@@ -182,8 +180,7 @@ extension Checker {
         // Without a plan, assume that HCCL listens on its default ports.
         let usual = [PortRange(first: 60000, last: 60031)].compactMap { $0 }
         let claimed = found.address == nil ? usual : found.shards.flatMap(\.reservedPorts)
-        let atRisk = PortSet(claimed).intersection(PortSet([ephemeral]))
-            .subtracting(PortSet(reserved))
+        let atRisk = PortSet(claimed).intersection(PortSet([ephemeral])).subtracting(PortSet(reserved))
         guard !atRisk.isEmpty else { return }
         report(
             .warning, node,
@@ -209,9 +206,7 @@ extension Checker {
             } else if addresses.isEmpty {
                 report(.info, node, "/etc/hosts does not contain \(name)")
             } else if let own = found.address, !own.hasPrefix("127."), !addresses.contains(own) {
-                report(
-                    .info, node,
-                    "/etc/hosts gives \(name) \(addresses.joined(separator: ", ")), not \(own)")
+                report(.info, node, "/etc/hosts gives \(name) \(addresses.joined(separator: ", ")), not \(own)")
             }
         }
         return "/etc/hosts gives no node name a loopback address"

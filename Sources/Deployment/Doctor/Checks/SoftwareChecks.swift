@@ -26,9 +26,7 @@ extension Checker {
                     // The software may be there without the file that has its version.
                     values.append((node, Self.notInstalled))
                 case .unknown(let gap):
-                    report(
-                        .unknown, node, "\(name): \(gap)",
-                        remedy: gap.complaint?.remedy ?? "")
+                    report(.unknown, node, "\(name): \(gap)", remedy: gap.complaint?.remedy ?? "")
                 }
             }
             let known = values.filter { $0.value != Self.notInstalled }
@@ -46,9 +44,7 @@ extension Checker {
             if let first = values.first?.value { summary.append("\(name) \(first)") }
         }
         let place = answered.count == 1 ? "" : " on any node"
-        if answered.contains(where: { $0.found.engine == .sglang }),
-            let sglang = missing.firstIndex(of: "sglang")
-        {
+        if answered.contains(where: { $0.found.engine == .sglang }), let sglang = missing.firstIndex(of: "sglang") {
             missing.remove(at: sglang)
             // A working copy on the search path has no package. The preflight shows whether it can be imported.
             report(
@@ -87,9 +83,7 @@ extension Checker {
     private mutating func checkDriver(_ node: NodeID, _ found: NodeExamination) {
         guard let text = found.inventory.software.driver.value else { return }
         guard let version = HDKVersion(text) else {
-            return report(
-                .info, node,
-                "driver \(text): it is unknown whether this version is new enough")
+            return report(.info, node, "driver \(text): it is unknown whether this version is new enough")
         }
         if let oldest = Self.oldestForTransfer, version < oldest {
             report(
@@ -99,10 +93,7 @@ extension Checker {
                     "install a newer HDK, driver and firmware together (25.5.2 is what SGLang documents)"
             )
         } else if let oldest = Self.oldestThatNamesTLS, version < oldest {
-            report(
-                .info, node,
-                "driver \(text) is older than \(oldest): HCCL cannot report which TLS switch differs"
-            )
+            report(.info, node, "driver \(text) is older than \(oldest): HCCL cannot report which TLS switch differs")
         }
     }
 
@@ -113,8 +104,7 @@ extension Checker {
         let others = names.dropLast().joined(separator: ", ")
         report(
             .unknown, nil,
-            others.isEmpty
-                ? "\(last) was not found\(place)" : "\(others) and \(last) were not found\(place)",
+            others.isEmpty ? "\(last) was not found\(place)" : "\(others) and \(last) were not found\(place)",
             remedy:
                 "install \(others.isEmpty ? "it" : "them"), or check that the agent has the same PATH as "
                 + "the engines")
@@ -132,8 +122,7 @@ extension Checker {
                 // A broken copy is reported already. In a comparison it would make the intact ones suspect.
                 // A defect of all copies must not hide their differences.
                 let isComparable = found.defects.allSatisfy { defect in
-                    defect.kind == .unreadable
-                        || answered.allSatisfy { $0.1.defects.contains(defect) }
+                    defect.kind == .unreadable || answered.allSatisfy { $0.1.defects.contains(defect) }
                 }
                 if isComparable { digests.append((node, digest)) }
             case .unknown where found.model?.isDirectory == false:
@@ -141,19 +130,14 @@ extension Checker {
             case .unknown(let gap) where gap.kind == .notInstalled:
                 reportMissingWeights(node, gap.subject, isNeeded: found.engine != .rehearsal)
             case .unknown(let gap) where gap.kind == .notAsked:
-                report(
-                    .unknown, node, "no directory was named",
-                    remedy: "name it with --model")
+                report(.unknown, node, "no directory was named", remedy: "name it with --model")
             case .unknown(let gap): report(node, gap: gap)
             }
         }
         for (node, digest) in digests where digest.files.isEmpty {
-            report(
-                .error, node, "\(digest.path) is empty",
-                remedy: "copy the weights there")
+            report(.error, node, "\(digest.path) is empty", remedy: "copy the weights there")
         }
-        let remedy =
-            "run glm-agent weights --from NODE with a node that has the right files, and remove surplus files"
+        let remedy = "run glm-agent weights --from NODE with a node that has the right files, and remove surplus files"
         compare(
             .error, "config.json",
             digests.compactMap { node, digest in digest.configurationHash.value.map { (node, $0) }
@@ -165,14 +149,10 @@ extension Checker {
     }
 
     /// Names the files that differ. Files that differ between the same nodes make one finding.
-    private mutating func compareFiles(
-        _ digests: [(node: NodeID, value: WeightsDigest)], remedy: String
-    ) {
+    private mutating func compareFiles(_ digests: [(node: NodeID, value: WeightsDigest)], remedy: String) {
         for (node, digest) in digests {
             guard let file = digest.files.first(where: { $0.fingerprint == nil }) else { continue }
-            report(
-                .unknown, node, "the content of \(file.name) was not compared",
-                remedy: "make the file readable")
+            report(.unknown, node, "the content of \(file.name) was not compared", remedy: "make the file readable")
         }
         let lists = digests.map {
             (node: $0.node, files: Dictionary(grouping: $0.value.files, by: \.name))
@@ -188,11 +168,11 @@ extension Checker {
             }
         }
         let files = Set(lists.flatMap(\.files.keys)).subtracting(["config.json"]).sorted()
-        // A file that is missing is an error of `checkContents`, if the engine needs it. But SGLang may load every shard that it finds.
+        // A file that is missing is an error of `checkContents`, if the engine needs it. But SGLang may load every
+        // shard that it finds.
         func severity(_ name: String) -> Severity {
             let isEverywhere = lists.allSatisfy { $0.files[name] != nil }
-            return name.hasSuffix(".safetensors") || isEverywhere && isReadByEngine(name)
-                ? .error : .warning
+            return name.hasSuffix(".safetensors") || isEverywhere && isReadByEngine(name) ? .error : .warning
         }
         let alike = files.grouped(by: severity).flatMap {
             $0.members.grouped { Common(values($0)).parties.map(\.nodes) }.map(\.members)
@@ -206,13 +186,9 @@ extension Checker {
         }
     }
 
-    private mutating func reportMissingWeights(
-        _ node: NodeID, _ path: String, isNeeded: Bool
-    ) {
+    private mutating func reportMissingWeights(_ node: NodeID, _ path: String, isNeeded: Bool) {
         guard isNeeded else {
-            return report(
-                .info, node,
-                "there is no \(path), but the rehearsal engine needs no weights")
+            return report(.info, node, "there is no \(path), but the rehearsal engine needs no weights")
         }
         report(
             .error, node, "the directory of the weights is missing: \(path)",
@@ -262,16 +238,15 @@ extension SoftwareVersions {
     }
 }
 
-/// Whether this file of a model decides what an engine computes: a shard, an index, or a file of the tokenizer, the configuration or
-/// the quantization.
+/// Whether this file of a model decides what an engine computes: a shard, an index, or a file of the tokenizer, the
+/// configuration or the quantization.
 func isReadByEngine(_ name: String) -> Bool {
     let names = [
         "config.json", "generation_config.json", "quant_model_description.json", "tokenizer.json",
         "tokenizer.model",
         "tokenizer_config.json", "vocab.json", "merges.txt",
     ]
-    return names.contains(name)
-        || [".safetensors", ".safetensors.index.json"].contains(where: name.hasSuffix)
+    return names.contains(name) || [".safetensors", ".safetensors.index.json"].contains(where: name.hasSuffix)
 }
 
 extension NodeExamination {

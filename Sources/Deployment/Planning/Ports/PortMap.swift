@@ -21,10 +21,8 @@ public struct PortMap: Hashable, Sendable {
             searched = []
             claims = profile.routerClaims
             // The metrics port is bound on all addresses. The service uses the address in the plan.
-            let metrics =
-                group.metricsPort ?? profile.router.flatMap { UInt16(exactly: $0.metricsPort) }
-            mustBeFree =
-                [group.http] + (metrics.map { [Endpoint(host: address, port: $0)] } ?? [])
+            let metrics = group.metricsPort ?? profile.router.flatMap { UInt16(exactly: $0.metricsPort) }
+            mustBeFree = [group.http] + (metrics.map { [Endpoint(host: address, port: $0)] } ?? [])
             return
         }
         if group.role == .store {
@@ -34,12 +32,10 @@ public struct PortMap: Hashable, Sendable {
             return
         }
         let shape = profile.groupShapes.first { $0.name == group.name }
-        claims =
-            shape?.claims(ofMaster: rank == .master, generation: generation.value) ?? []
+        claims = shape?.claims(ofMaster: rank == .master, generation: generation.value) ?? []
         searched =
             claims.filter(\.isSearched)
-            + (profile.store == nil
-                ? [] : [PortClaim(memfabricPorts, "memfabric", isSearched: true)])
+            + (profile.store == nil ? [] : [PortClaim(memfabricPorts, "memfabric", isSearched: true)])
         // Only the owner needs the port of the store. Another group on its node must not wait for that port.
         let store = rank == .master && group.storeOwner == group.name ? group.store : nil
         mustBeFree =
@@ -54,12 +50,9 @@ public struct PortMap: Hashable, Sendable {
 
 extension PortMap {
     /// All ports that a rank may use, whatever its generation. They include all its dist-init ports.
-    public static func everyClaim(
-        of group: Assignment, _ rank: NodeRank, _ profile: Profile
-    ) -> [PortClaim] {
+    public static func everyClaim(of group: Assignment, _ rank: NodeRank, _ profile: Profile) -> [PortClaim] {
         if group.role == .router { return profile.routerClaims }
-        return profile.groupShapes.first { $0.name == group.name }?
-            .claims(ofMaster: rank == .master) ?? []
+        return profile.groupShapes.first { $0.name == group.name }?.claims(ofMaster: rank == .master) ?? []
     }
 }
 
@@ -67,8 +60,7 @@ extension Assignment {
     /// The group as that generation is launched. Successive generations use different dist-init ports.
     public func launched(in generation: Generation, of profile: Profile) -> Assignment {
         guard let distInit, let role = profile.role(role) else { return self }
-        let port = GroupShape.distInitPort(
-            Int(distInit.port), turns: role.ports.turns, generation: generation.value)
+        let port = GroupShape.distInitPort(Int(distInit.port), turns: role.ports.turns, generation: generation.value)
         guard let port = UInt16(exactly: port) else { return self }
         var group = self
         group.distInit = Endpoint(host: distInit.host, port: port)

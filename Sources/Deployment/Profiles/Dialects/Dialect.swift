@@ -65,8 +65,7 @@ public struct TranslatedRole: Hashable, Sendable {
     /// Without `mayRefuse`, an argument without a translation stays as it is.
     /// If the flags of the `parser` are known, a rule applies only where the parser needs it and accepts its result.
     func translated(
-        by versions: [[DialectRule]], for program: String, mayRefuse: Bool = true,
-        parser: [Argument]? = nil
+        by versions: [[DialectRule]], for program: String, mayRefuse: Bool = true, parser: [Argument]? = nil
     ) throws(DialectRefusal) -> Self {
         func translate(_ old: Argument, from first: Int) throws(DialectRefusal) -> Self {
             for index in versions.indices.dropFirst(first).reversed() {
@@ -81,8 +80,7 @@ public struct TranslatedRole: Hashable, Sendable {
                 }
                 let text = words.isEmpty ? nil : words.joined(separator: " ")
                 var result = Self(translations: [
-                    Translation(
-                        flag: old.flag, action: rule.action, replacement: text, why: rule.why)
+                    Translation(flag: old.flag, action: rule.action, replacement: text, why: rule.why)
                 ])
                 let variable = words.first.flatMap {
                     $0.hasPrefix("--") ? nil : [Argument($0, Array(words[1...]))]
@@ -112,8 +110,7 @@ public struct TranslatedRole: Hashable, Sendable {
 
 extension Version {
     /// The newest SGLang whose parser was compared with the rules.
-    public static let newestDialect = CommandGrammar.engines[CommandGrammar.engines.count - 1]
-        .version
+    public static let newestDialect = CommandGrammar.engines[CommandGrammar.engines.count - 1].version
 
     /// Whether the version alone tells which arguments this SGLang accepts.
     public var isKnownSGLang: Bool { isRelease && self <= .newestDialect }
@@ -136,16 +133,13 @@ extension Profile {
     }
 
     /// The environment and arguments of a role in a dialect. Without one, they stay as they are written.
-    public func translated(_ role: RoleProfile, into dialect: Dialect?) throws(DialectRefusal)
-        -> TranslatedRole
-    {
+    public func translated(_ role: RoleProfile, into dialect: Dialect?) throws(DialectRefusal) -> TranslatedRole {
         switch dialect {
         case nil: untranslated(role)
         case .version(let version): try translated(role, for: version)
         case .parser(let parser):
             try untranslated(role).translated(
-                by: SGLang.known.releases.map(\.rules), for: "SGLang", mayRefuse: false,
-                parser: parser)
+                by: SGLang.known.releases.map(\.rules), for: "SGLang", mayRefuse: false, parser: parser)
         }
     }
 
@@ -203,10 +197,8 @@ extension Profile {
         let refused = SGLang.known.releases.first { $0.version == version }?.refusedOnNPU ?? []
         for role in roles {
             do {
-                guard let argument = try translated(role, for: version).arguments.named(refused)
-                else { continue }
-                return
-                    "SGLang \(version) refuses \(argument.flag) on NPUs: use another version or another profile"
+                guard let argument = try translated(role, for: version).arguments.named(refused) else { continue }
+                return "SGLang \(version) refuses \(argument.flag) on NPUs: use another version or another profile"
             } catch {
                 return "\(error)"
             }

@@ -63,8 +63,7 @@ struct DialectRule {
     /// A parser says nothing about variables.
     func isNeeded(for argument: Argument, by parser: [Argument]?) -> Bool {
         guard let parser else { return true }
-        return argument.flag.hasPrefix("--")
-            && !parser.accepts(companion.map { Argument($0, []) } ?? argument)
+        return argument.flag.hasPrefix("--") && !parser.accepts(companion.map { Argument($0, []) } ?? argument)
     }
 
     /// The words that replace an argument.
@@ -74,8 +73,7 @@ struct DialectRule {
         }
         if let values, values[argument.text] == nil {
             throw .unknownValue(
-                flag: argument.flag, value: argument.text, program: program,
-                known: values.keys.sorted())
+                flag: argument.flag, value: argument.text, program: program, known: values.keys.sorted())
         }
         let signs = ["*": values?[argument.text] ?? argument.values, "=": [argument.flag]]
         return replacement.flatMap { signs[$0] ?? [$0] }
@@ -83,8 +81,8 @@ struct DialectRule {
 }
 
 extension [Argument] {
-    /// Whether the flags of a parser include an argument. The beginning of a name does not count: a removed flag can
-    /// be the beginning of a flag with another meaning.
+    /// Whether the flags of a parser include an argument. The beginning of a name does not count: a removed flag can be
+    /// the beginning of a flag with another meaning.
     func accepts(_ argument: Argument) -> Bool {
         guard let allowed = named([argument.flag])?.values else { return false }
         return allowed.isEmpty || argument.values.allSatisfy(allowed.contains)

@@ -71,8 +71,7 @@ public struct MetricsWindow: Sendable {
     /// Adds a reading. If a counter was reset, the window begins again.
     public mutating func add(_ metrics: EngineMetrics, at now: Instant) {
         // SGLang adds the counters of its processes in any order, so the last digits can go down.
-        if let last = readings.last?.metrics,
-            EngineMetrics.counters.contains(where: { metrics[$0] < last[$0] - 0.001 })
+        if let last = readings.last?.metrics, EngineMetrics.counters.contains(where: { metrics[$0] < last[$0] - 0.001 })
         {
             readings = []
         }

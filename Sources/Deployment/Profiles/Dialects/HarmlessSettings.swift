@@ -118,8 +118,7 @@ extension String {
     fileprivate var isNumeric: Bool {
         split(separator: ",").allSatisfy {
             Double(String($0.filter { !"_kKMGTi".contains($0) })) != nil
-        }
-            || self == "inf"
+        } || self == "inf"
     }
 
     fileprivate func matches(pattern: String) -> Bool {

@@ -68,14 +68,10 @@ public struct RouterProgram: Sendable {
     }
 
     /// Translates the arguments of another router.
-    fileprivate func translate(_ written: [Argument], for roles: [Role]) throws(DialectRefusal)
-        -> TranslatedRole
-    {
+    fileprivate func translate(_ written: [Argument], for roles: [Role]) throws(DialectRefusal) -> TranslatedRole {
         var result = try TranslatedRole(arguments: written).translated(by: [rules], for: name)
         for row in defaults
-        where row.required.allSatisfy(result.arguments.contains)
-            && result.arguments.named(row.excluded) == nil
-        {
+        where row.required.allSatisfy(result.arguments.contains) && result.arguments.named(row.excluded) == nil {
             let workers = row.arguments.flatMap(\.values).compactMap { Template($0).workerRole }
             guard workers.allSatisfy(roles.contains) else { continue }
             let missing = row.arguments.filter { result.arguments.named([$0.flag]) == nil }
@@ -94,8 +90,7 @@ extension Profile {
 
     /// This profile with the router that `command` starts. A router that glm-agent does not know is never replaced.
     public func withRouter(_ command: [String]) throws(DialectRefusal) -> Profile {
-        guard let router, let old = RouterProgram(command: router.command),
-            let new = RouterProgram(command: command)
+        guard let router, let old = RouterProgram(command: router.command), let new = RouterProgram(command: command)
         else { return self }
         var profile = self
         guard old.name != new.name else {

@@ -44,8 +44,7 @@ public struct SGLang: Sendable {
         let fields = document.fields(["endpoints", "metrics", "versions", "routers"])
         endpoints = fields?.required("endpoints")?.names() ?? [:]
         metrics = fields?.required("metrics")?.names() ?? [:]
-        routers = (fields?.required("routers")?.entries(of: "routers") ?? []).map(
-            RouterProgram.init)
+        routers = (fields?.required("routers")?.entries(of: "routers") ?? []).map(RouterProgram.init)
         let routerNames = routers.map(\.name)
         let versions = fields?.required("versions")?.entries(of: "versions") ?? []
         let releases = versions.map { name, reader in

@@ -1,5 +1,6 @@
-# What differs between the versions of MemFabric (the wheel memfabric-hybrid), which sends the cache from prefill to decode.
-# An entry holds from its version up to the next entry; `decode_ranks` of the last entry holds only for its own version.
+# What differs between the versions of MemFabric (the wheel memfabric-hybrid), which sends the cache from prefill to
+# decode. An entry holds from its version up to the next entry; `decode_ranks` of the last entry holds only for its own
+# version.
 # Source: runs of the real wheels without an NPU.
 #
 #   shares_store      all groups use the store of one prefill group, and must restart when it ends

@@ -1,4 +1,5 @@
-# What differs between the versions of SGLang. Tests/System/Preflight/README.md describes the format, and how to add a version.
+# What differs between the versions of SGLang. Tests/System/Preflight/README.md describes the format, and how to add a
+# version.
 
 # The paths of each endpoint in all versions. glm-agent asks the next path if one answers with 404.
 endpoints:
@@ -19,7 +20,8 @@ endpoints:
 # Sources: sgl-router/monitoring/README.md, and the folder srt/observability of SGLang 1.0.1.
 metrics:
   router_worker_health: sgl_router_worker_health
-  # The answers of a router, by `status_code`. They include those to health checks. sglang_router 0.3.2 has the first name.
+  # The answers of a router, by `status_code`. They include those to health checks. sglang_router 0.3.2 has the first
+  # name.
   router_responses: smg_http_responses_total sgl_router_responses_total
   # Gauges of the schedulers. In decode, a request first awaits room, and then the cache that prefill sends.
   running: sglang:num_running_reqs
@@ -46,14 +48,15 @@ metrics:
   token_gaps: sglang:inter_token_latency_seconds_count
   token_gap_seconds: sglang:inter_token_latency_seconds_sum
 
-# The oldest version comes first. Sources: the parsers of 0.5.12.post1, 0.5.14 and 0.5.19 to 0.5.23. Values are converted
-# as in SGLang's own aliases (0.5.19 server_args.py and arg_groups/parallel_hook.py).
+# The oldest version comes first. Sources: the parsers of 0.5.12.post1, 0.5.14 and 0.5.19 to 0.5.23. Values are
+# converted as in SGLang's own aliases (0.5.19 server_args.py and arg_groups/parallel_hook.py).
 versions:
   0.5.9:
     benchmark: sglang.bench_serving
   0.5.13:
     changes:
-      - {removed: --enable-piecewise-cuda-graph, why: a deprecated argument without effect in 0.5.12; 0.5.14 does not know it}
+      - {removed: --enable-piecewise-cuda-graph,
+         why: a deprecated argument without effect in 0.5.12; 0.5.14 does not know it}
       - {removed: --hybrid-kvcache-ratio, why: a deprecated argument without effect in 0.5.12; 0.5.14 does not know it}
   0.5.14:
     changes:
@@ -71,7 +74,8 @@ versions:
     # Source: validate_prefill_cp_platform in arg_groups/parallel_hook.py. 0.5.21 allows it again.
     refused_on_npu: --enable-prefill-cp
     changes:
-      - {removed: --prefill-round-robin-balance, why: a deprecated argument without effect since before 0.5.12; 0.5.20 removed it}
+      - {removed: --prefill-round-robin-balance,
+         why: a deprecated argument without effect since before 0.5.12; 0.5.20 removed it}
       - {renamed: --enable-nsa-prefill-context-parallel, with: --nsa-prefill-cp-mode, to: --enable-prefill-cp}
       - changed: --enable-nsa-prefill-context-parallel
         to: --enable-prefill-cp --cp-strategy interleave
@@ -82,10 +86,14 @@ versions:
         why: "in-seq-split is zigzag, round-robin-split is interleave"
       - ambiguous: --cuda-graph-bs
         to: --cuda-graph-bs-decode *
-        why: the parser reads it as a short form of --cuda-graph-bs-decode or --cuda-graph-bs-prefill; it always meant decode
+        why: >-
+          the parser reads it as a short form of --cuda-graph-bs-decode or --cuda-graph-bs-prefill; it always meant
+          decode
       - ambiguous: --cuda-graph-max-bs
         to: --cuda-graph-max-bs-decode *
-        why: the parser reads it as a short form of --cuda-graph-max-bs-decode or --cuda-graph-max-bs-prefill; it always meant decode
+        why: >-
+          the parser reads it as a short form of --cuda-graph-max-bs-decode or --cuda-graph-max-bs-prefill; it always
+          meant decode
       - changed: --disable-cuda-graph
         to: --cuda-graph-backend-decode disabled --cuda-graph-backend-prefill disabled
         why: "deprecated; 0.5.23 still accepts it, and sets these two arguments instead"
@@ -97,7 +105,8 @@ versions:
       - {refused: --enforce-piecewise-cuda-graph, why: "0.5.20 removed it, and 0.5.23 has no piecewise graphs any more"}
       - {renamed: --piecewise-cuda-graph-tokens, to: --cuda-graph-bs-prefill *}
       - {renamed: --piecewise-cuda-graph-max-tokens, to: --cuda-graph-max-bs-prefill *}
-      - {refused: --piecewise-cuda-graph-compiler, why: "0.5.20 removed it, and 0.5.23 has no piecewise graphs any more"}
+      - {refused: --piecewise-cuda-graph-compiler,
+         why: "0.5.20 removed it, and 0.5.23 has no piecewise graphs any more"}
       - {renamed: --enable-prefill-context-parallel, with: --prefill-cp-mode, to: --enable-prefill-cp}
       - changed: --enable-prefill-context-parallel
         to: --enable-prefill-cp --cp-strategy zigzag
@@ -106,13 +115,16 @@ versions:
       - {renamed: --nsa-prefill-backend, to: --dsa-prefill-backend *}
       - {renamed: --nsa-decode-backend, to: --dsa-decode-backend *}
       - {renamed: --mamba-scheduler-strategy, to: --mamba-radix-cache-strategy *}
-      - {removed: --collect-tokens-histogram, why: "a deprecated argument without effect: --enable-metrics has replaced it"}
+      - {removed: --collect-tokens-histogram,
+         why: "a deprecated argument without effect: --enable-metrics has replaced it"}
       - {renamed: --speculative-dflash-draft-window-size, to: --speculative-draft-window-size *}
       - {renamed: --stream-output, to: --incremental-streaming-output *}
       - {refused: --enable-expert-distribution-metrics, why: deprecated by 0.5.19 and removed by 0.5.20}
       - removed: SGLANG_ENABLE_SPEC_V2
         if: 1 true True
-        why: "on by default since 0.5.12, and later versions cannot turn it off; up to 0.5.20, they warn about the variable; since 0.5.21, they ignore it"
+        why: >-
+          on by default since 0.5.12, and later versions cannot turn it off; up to 0.5.20, they warn about the variable;
+          since 0.5.21, they ignore it
   0.5.21:
     changes:
       - {refused: --elastic-ep-rejoin, why: 0.5.21 removed it; ranks join in another way}
@@ -124,7 +136,9 @@ versions:
         to: --attn-dp-size *
         why: "since 0.5.22, --attn-dp-size is the number of attention groups, and --dp-size that of replicas"
       - removed: --enable-dp-attention
-        why: "deprecated by 0.5.22, which replaces it and --dp-size by --attn-dp-size; according to its source, it will be removed after 2026-12-31"
+        why: >-
+          deprecated by 0.5.22, which replaces it and --dp-size by --attn-dp-size; according to its source, it will be
+          removed after 2026-12-31
   0.5.23:
     changes:
       - {refused: --speculative-skip-dp-mlp-sync}
@@ -143,8 +157,11 @@ versions:
       - {changed: --monokernel-backend, if: msa, to: --enable-nvidia-megakernel}
       - {changed: --enable-flashinfer-allreduce-fusion, to: --flashinfer-allreduce-fusion-backend auto}
       - {changed: --disable-fast-image-processor, to: --image-processor-backend pil}
-      - {removed: --disable-outlines-disk-cache --show-time-cost --triton-attention-reduce-in-fp32, why: it had no effect}
-      - changed: --attention-backend --prefill-attention-backend --decode-attention-backend --speculative-draft-attention-backend
+      - {removed: --disable-outlines-disk-cache --show-time-cost --triton-attention-reduce-in-fp32,
+         why: it had no effect}
+      - changed: >-
+          --attention-backend --prefill-attention-backend --decode-attention-backend
+          --speculative-draft-attention-backend
         if: compressed nsa tokenspeed_mla
         to: = *
         values: {compressed: dsv4, nsa: dsa, tokenspeed_mla: cutedsl_mla --kv-cache-dtype fp8_e4m3}
@@ -153,7 +170,8 @@ versions:
       - {refused: --enable-pdmux --pdmux-config-path --sm-group-num, why: 1.0 does not know it}
       - {refused: --smg-grpc-mode --smg-http-sidecar-port --grpc-http-sidecar-port, why: 1.0 does not know it}
       - {refused: --moe-a2a-backend --speculative-moe-a2a-backend, if: ascend_tp, why: 1.0 lacks the value ascend_tp}
-      - {refused: --moe-runner-backend --speculative-moe-runner-backend, if: triton_kernel, why: 1.0 lacks the value triton_kernel}
+      - {refused: --moe-runner-backend --speculative-moe-runner-backend, if: triton_kernel,
+         why: 1.0 lacks the value triton_kernel}
       - {refused: --schedule-policy, if: priority, why: 1.0 lacks the value priority}
 
 # The router programs. `changes` and `defaults` apply only to a profile that is written for another router.
@@ -161,12 +179,13 @@ versions:
 routers:
   sglang_router.launch_router:
     is_module: true
-    # A request waits 6 s for a worker. Ten failed attempts open the circuit breakers of both workers of a pair, by default
-    # for 60 s. By default, SIGTERM cuts streams after 180 s.
-    # Three failed health checks drop a worker, and a busy engine fails them. The agent drops a worker that really fails.
+    # A request waits 6 s for a worker. Ten failed attempts open the circuit breakers of both workers of a pair, by
+    # default for 60 s. By default, SIGTERM cuts streams after 180 s.
+    # Three failed health checks drop a worker, and a busy engine fails them. The agent drops a worker that really
+    # fails.
     behind_endpoint: >-
-      --retry-max-retries 8 --retry-initial-backoff-ms 200 --cb-timeout-duration-secs 2 --shutdown-grace-period-secs 1800
-      --health-failure-threshold 60 --health-check-timeout-secs 25
+      --retry-max-retries 8 --retry-initial-backoff-ms 200 --cb-timeout-duration-secs 2 --shutdown-grace-period-secs
+      1800 --health-failure-threshold 60 --health-check-timeout-secs 25
     changes:
       - {removed: --worker-urls, why: --prefill and --decode name the workers}
       - {removed: --model-id --no-tokenizer --chat-routing --stale-request-timeout-secs, why: only sgl-router needs it}
@@ -182,11 +201,14 @@ routers:
   sgl-router:
     has_fixed_workers: true
     changes:
-      - {removed: --pd-disaggregation --prefill --decode, why: sgl-router asks each worker of --worker-urls for its role}
-      - {changed: --policy, with: --mini-lb, to: --policy random, why: --mini-lb ignores the policy and chooses at random}
+      - {removed: --pd-disaggregation --prefill --decode,
+         why: sgl-router asks each worker of --worker-urls for its role}
+      - {changed: --policy, with: --mini-lb, to: --policy random,
+         why: --mini-lb ignores the policy and chooses at random}
       - {refused: --max-payload-size, why: set the variable SGLANG_ROUTER_MAX_BODY_BYTES instead}
       - {removed: --policy, with: --prefill-policy, why: the policy of sgl-router chooses only the prefill worker}
-      - {refused: --policy --prefill-policy, if: manual bucket prefix_hash consistent_hashing, why: it lacks this policy}
+      - {refused: --policy --prefill-policy, if: manual bucket prefix_hash consistent_hashing,
+         why: it lacks this policy}
       - {renamed: --prefill-policy, to: --policy *}
       - {removed: --decode-policy, why: sgl-router chooses the decode worker by power_of_two}
       - {removed: --model-path, with: --tokenizer-path}
@@ -207,13 +229,14 @@ routers:
         why: sgl-router makes no health checks
       - removed: >-
           --mini-lb --log-dir --cache-threshold --balance-abs-threshold --balance-rel-threshold --eviction-interval-secs
-          --max-tree-size --cb-success-threshold --cb-window-duration-secs --retry-backoff-multiplier --retry-jitter-factor
-          --shutdown-grace-period-secs
+          --max-tree-size --cb-success-threshold --cb-window-duration-secs --retry-backoff-multiplier
+          --retry-jitter-factor --shutdown-grace-period-secs
       - {refused: --api-key, why: "it cannot demand a key, also not that of api_key_file"}
       - refused: --tls-cert-path --tls-key-path --max-concurrent-requests --queue-size --rate-limit-tokens-per-second
         why: a proxy in front of sgl-router must provide TLS and rate limits
     defaults:
-      - add: --model-id {served_model} --worker-urls {prefill_url} {decode_url} --host {router_host} --port {router_port}
+      - add: >-
+          --model-id {served_model} --worker-urls {prefill_url} {decode_url} --host {router_host} --port {router_port}
       - add: --model-id {served_model} --worker-urls {mixed_url} --host {router_host} --port {router_port}
       # This is the default policy of the older router.
       - add: --policy cache_aware
@@ -224,6 +247,6 @@ routers:
       - add: --request-timeout-secs 1800 --stale-request-timeout-secs 1800 --retry-max-attempts 3
     warnings:
       --policy cache_aware: >-
-        sgl-router must restart when its list of workers changes. With the policy cache_aware, it then forgets which worker
-        holds which prefix, so prompts are computed again and first tokens come later. This policy also needs
+        sgl-router must restart when its list of workers changes. With the policy cache_aware, it then forgets which
+        worker holds which prefix, so prompts are computed again and first tokens come later. This policy also needs
         --kv-events-config on the engines

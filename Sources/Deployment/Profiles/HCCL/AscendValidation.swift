@@ -37,9 +37,7 @@ extension RoleValidation {
                 "expected 1 to 1091 with HCCL_OP_EXPANSION_MODE AIV, which takes \(limit) for 1091")
         }
         if values["HCCL_IF_BASE_PORT"] != nil, values["HCCL_HOST_SOCKET_PORT_RANGE"] != nil {
-            report(
-                "HCCL_IF_BASE_PORT",
-                "expected no value: HCCL_HOST_SOCKET_PORT_RANGE is also set and has priority")
+            report("HCCL_IF_BASE_PORT", "expected no value: HCCL_HOST_SOCKET_PORT_RANGE is also set and has priority")
         }
         if values["HCCL_WHITELIST_DISABLE"] == "0", values["HCCL_WHITELIST_FILE"] == nil {
             report("HCCL_WHITELIST_DISABLE", "expected HCCL_WHITELIST_FILE too")

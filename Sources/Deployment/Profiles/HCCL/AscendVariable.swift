@@ -27,14 +27,12 @@ enum AscendVariable {
             return "expected an integer from \(range.lowerBound) to \(range.upperBound)"
                 + (divisor > 1 ? ", a multiple of \(divisor)" : "")
         case .choice(let values):
-            return values.contains(value)
-                ? nil : "expected one of \(values.joined(separator: ", "))"
+            return values.contains(value) ? nil : "expected one of \(values.joined(separator: ", "))"
         case .ports:
             if value == "auto" || HCCLPorts.ranges(value) != nil { return nil }
             return "expected auto, or ports from 1 to 65535 such as 61000-61031,61100"
         case .devices:
-            let numbers = value.split(separator: ",", omittingEmptySubsequences: false)
-                .map { Int($0) }
+            let numbers = value.split(separator: ",", omittingEmptySubsequences: false).map { Int($0) }
             let known = numbers.compactMap { $0 }
             if known.count == numbers.count, zip(known, known.dropFirst()).allSatisfy(<) {
                 return nil
@@ -120,8 +118,7 @@ enum HCCLPorts {
     static func ranges(_ text: String) -> [ClosedRange<Int>]? {
         var ranges: [ClosedRange<Int>] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-            let bounds = part.split(separator: "-", omittingEmptySubsequences: false)
-                .map { Int($0) }
+            let bounds = part.split(separator: "-", omittingEmptySubsequences: false).map { Int($0) }
             guard (1...2).contains(bounds.count), let low = bounds[0],
                 let high = bounds.last ?? nil,
                 (1...65535).contains(low), (low...65535).contains(high)

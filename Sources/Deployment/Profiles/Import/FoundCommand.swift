@@ -32,8 +32,7 @@ public struct FoundCommand: Hashable {
 
     /// Nil if the words start none of the known programs.
     public init?(
-        _ words: [String], at place: SourceLocation, host: String?, environment: [NamedValue],
-        source: [String]
+        _ words: [String], at place: SourceLocation, host: String?, environment: [NamedValue], source: [String]
     ) {
         guard let (index, program) = Self.program(in: words) else { return nil }
         var words = words
@@ -51,8 +50,8 @@ public struct FoundCommand: Hashable {
         arguments = all.map(\.flag).uniqued.compactMap { flag in all.last { $0.flag == flag } }
     }
 
-    /// The word that names a known program. It must be the command itself, a module of Python, or follow a program
-    /// that binds it to cores. Otherwise `pkill -f` and `pip install` would count.
+    /// The word that names a known program. It must be the command itself, a module of Python, or follow a program that
+    /// binds it to cores. Otherwise `pkill -f` and `pip install` would count.
     private static func program(in words: [String]) -> (index: Int, Program)? {
         let names = words.map { $0.split(separator: "/").last.map(String.init) ?? "" }
         let isBound = ["numactl", "taskset", "nice"].contains(names.first)
@@ -104,8 +103,7 @@ public struct FoundCommand: Hashable {
     /// What two engines of one deployment cannot have in common.
     public var seat: [String?] {
         let devices = [environment["ASCEND_RT_VISIBLE_DEVICES"], value(["--base-gpu-id"])]
-        return [address, master, value(["--node-rank"])]
-            + (role == .mixed ? devices : [value(["--port"])])
+        return [address, master, value(["--node-rank"])] + (role == .mixed ? devices : [value(["--port"])])
     }
 
     /// Everything that a profile must reproduce.

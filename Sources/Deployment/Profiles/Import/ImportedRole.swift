@@ -42,8 +42,7 @@ struct ImportedRole {
         for setting in settings
         where example.address == example.master && setting.value.contains("{master}") {
             report(
-                example.place,
-                "\(setting.name) has the address of rank 0; if each node needs its own, write {address}"
+                example.place, "\(setting.name) has the address of rank 0; if each node needs its own, write {address}"
             )
         }
         if arguments.named(["--config"]) != nil {
@@ -71,9 +70,7 @@ struct ImportedRole {
                 environment: environment, arguments: arguments))
     }
 
-    private static func settings(
-        _ environment: [NamedValue], _ arguments: [Argument]
-    ) -> [NamedValue] {
+    private static func settings(_ environment: [NamedValue], _ arguments: [Argument]) -> [NamedValue] {
         environment + arguments.map { NamedValue($0.flag, $0.text) }
     }
 
@@ -90,7 +87,8 @@ struct ImportedRole {
             for setting in fixed.filter({ !own.contains($0) && written[$0.name] != nil }) + more {
                 report(
                     command.place,
-                    "\(setting.name) is not the same on all \(role) nodes: it is \(own[setting.name] ?? "absent") here, "
+                    "\(setting.name) is not the same on all \(role) nodes: "
+                        + "it is \(own[setting.name] ?? "absent") here, "
                         + "and \(settings[setting.name] ?? "absent") in the profile")
             }
         }
@@ -103,8 +101,7 @@ struct ImportedRole {
         let ranks = size(Flag.tensor) * size(Flag.pipeline) * replicas
         // A node has at most 64 devices. If the ranks need more, the check of the profile reports it.
         let count = min(max(1, ranks / nodes), 64)
-        let listed = (example.environment[Self.visibleDevices] ?? "").split(separator: ",")
-            .compactMap { Int($0) }
+        let listed = (example.environment[Self.visibleDevices] ?? "").split(separator: ",").compactMap { Int($0) }
         let base = example.number(["--base-gpu-id"]) ?? 0
         let devices = listed.isEmpty ? Array(base..<base + count) : listed
         return devices == Array(0..<devices.count) ? .count(devices.count) : .list(devices)
@@ -120,9 +117,7 @@ struct ImportedRole {
             deviate(.argument, names[0], from: nil, to: value, because: why)
         }
         if nodes > 1 {
-            add(
-                Flag.distInit, "{dist_init}",
-                because: "The nodes of a group cannot meet without it.")
+            add(Flag.distInit, "{dist_init}", because: "The nodes of a group cannot meet without it.")
             add(["--node-rank"], "{rank}", because: "Without it every node takes rank 0.")
         }
         if groups > 1, role == .prefill {
@@ -149,8 +144,7 @@ struct ImportedRole {
         let filled = argument.values.map(fill)
         // The operator changes a directory in one place, under `paths`.
         if filled == argument.values, flag.hasSuffix("-path") || value.hasPrefix("/") {
-            var name = String(flag.drop { $0 == "-" }).replacing("-path", with: "")
-                .replacing("-", with: "_")
+            var name = String(flag.drop { $0 == "-" }).replacing("-path", with: "").replacing("-", with: "_")
             if profile.paths[name] != nil { name += "_\(role)" }
             profile.paths.append(NamedValue(name, value))
             return Argument(flag, ["{\(name)}"])
@@ -168,9 +162,7 @@ struct ImportedRole {
             deviate(.environment, name, from: nil, to: value, because: why)
         }
         if environment.contains(where: { $0.value == "={interface}" }) {
-            add(
-                "HCCL_IF_IP", "{address}",
-                because: "The ranks meet at the address that the plan gives the node.")
+            add("HCCL_IF_IP", "{address}", because: "The ranks meet at the address that the plan gives the node.")
             add(
                 "SGLANG_HOST_IP", "{address}",
                 because:
@@ -181,8 +173,7 @@ struct ImportedRole {
             profile.store = profile.store ?? StoreProfile(port: 24670)
             add(Self.storeURL, "tcp://{store}", because: "Prefill and decode meet there.")
             if role == .prefill {
-                let why =
-                    "Without it, one failed KV write bans a decode rank until prefill restarts."
+                let why = "Without it, one failed KV write bans a decode rank until prefill restarts."
                 add("SGLANG_FAILED_SESSION_IDLE_TIMEOUT_S", "0.001", because: why)
                 add("SGLANG_FAILED_SESSION_PROBE_INTERVAL_S", "5", because: why)
             }
@@ -210,13 +201,10 @@ struct ImportedRole {
     }
 
     private mutating func deviate(
-        _ kind: Deviation.Place.Kind, _ name: String, from published: String?, to ours: String,
-        because why: String
+        _ kind: Deviation.Place.Kind, _ name: String, from published: String?, to ours: String, because why: String
     ) {
         profile.deviations.append(
-            Deviation(
-                place: .init(role, kind, name), published: published ?? Deviation.absent,
-                ours: ours, why: why))
+            Deviation(place: .init(role, kind, name), published: published ?? Deviation.absent, ours: ours, why: why))
     }
 
     // MARK: Placeholders
@@ -257,8 +245,7 @@ extension String {
         var (result, rest) = ("", self[...])
         while !name.isEmpty, let range = rest.firstRange(of: name) {
             let before = rest[..<range.lowerBound]
-            let isPart =
-                continues(before.last ?? result.last) || continues(rest[range.upperBound...].first)
+            let isPart = continues(before.last ?? result.last) || continues(rest[range.upperBound...].first)
             result += before + (isPart ? name : replacement)
             rest = rest[range.upperBound...]
         }

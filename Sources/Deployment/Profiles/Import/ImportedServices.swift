@@ -18,10 +18,7 @@ extension Profile {
                         }
                 }
                 for variable in own {
-                    report(
-                        command.place,
-                        "the router of a profile gets no variables, so \(variable.name) is left out"
-                    )
+                    report(command.place, "the router of a profile gets no variables, so \(variable.name) is left out")
                 }
             case .benchmark where benchmark == nil:
                 benchmark = BenchmarkProfile(
@@ -52,14 +49,11 @@ extension Profile {
             command: command.command, host: isNode ? "{address}" : host,
             port: command.number(["--port"]) ?? 30000,
             metricsPort: command.number(["--prometheus-port"]) ?? 29000,
-            arguments: arguments(of: command, findings, "router")
-                .map { workers(in: $0, findings) })
+            arguments: arguments(of: command, findings, "router").map { workers(in: $0, findings) })
     }
 
     /// The arguments with placeholders for the address of the service and for the weights.
-    private func arguments(
-        of command: FoundCommand, _ findings: ScriptFindings, _ service: String
-    ) -> [Argument] {
+    private func arguments(of command: FoundCommand, _ findings: ScriptFindings, _ service: String) -> [Argument] {
         let engine = findings.commands.first { $0.program == .engine }
         let weights = engine?.value(Flag.model) ?? ""
         return command.arguments.map { argument in

@@ -41,15 +41,10 @@ extension Profile {
             sysctl: findings.sysctl, governor: findings.governor, unset: findings.unset,
             source: engines.flatMap(\.source).uniqued)
         for other in engines where other.command != command {
-            report(
-                other.place,
-                "command is the same for all engines of a profile: \(command.joined(separator: " "))"
-            )
+            report(other.place, "command is the same for all engines of a profile: \(command.joined(separator: " "))")
         }
         for other in engines where other.source != source {
-            report(
-                other.place,
-                "source is the same for all engines of a profile: \(source.joined(separator: " "))")
+            report(other.place, "source is the same for all engines of a profile: \(source.joined(separator: " "))")
         }
         addRoles(findings, report)
         addServices(findings, report)
@@ -81,12 +76,10 @@ extension Profile {
 
     /// The SGLang versions that accept the arguments, as far as their parsers and the translation table tell.
     private var versionsOfArguments: VersionRange? {
-        guard let oldest = CommandGrammar.engines.first, let newest = CommandGrammar.engines.last
-        else { return nil }
+        guard let oldest = CommandGrammar.engines.first, let newest = CommandGrammar.engines.last else { return nil }
         let flags = roles.flatMap(\.arguments).map(\.flag)
         var conditions: [String] = []
-        if flags.contains(where: { oldest.refusal(of: $0) != nil && newest.refusal(of: $0) == nil })
-        {
+        if flags.contains(where: { oldest.refusal(of: $0) != nil && newest.refusal(of: $0) == nil }) {
             conditions.append(">\(oldest.version)")
         }
         let removed = flags.filter { newest.refusal(of: $0) != nil }
@@ -112,8 +105,7 @@ extension Profile {
     /// Lets the generations of a group meet at different ports, as in the published profiles, if these ports are free.
     private mutating func spreadGenerations() {
         let services = [store?.port, router?.port, router?.metricsPort, 7600, 7601]
-        let taken = (roles.map(\.ports.http) + roles.map(\.ports.bootstrap) + services)
-            .compactMap { $0 }
+        let taken = (roles.map(\.ports.http) + roles.map(\.ports.bootstrap) + services).compactMap { $0 }
         for index in roles.indices {
             guard let port = roles[index].ports.distInit else { continue }
             let turns = 8

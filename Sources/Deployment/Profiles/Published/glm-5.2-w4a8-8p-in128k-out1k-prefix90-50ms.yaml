@@ -1,5 +1,5 @@
-# Made by `glm-agent profiles import` from best-practices/glm_5_2_w4a8_single_node.mdx of sgl-project/sglang at 28f1330c2aef.
-# The facts of the page are added by hand.
+# Made by `glm-agent profiles import` from best-practices/glm_5_2_w4a8_single_node.mdx of sgl-project/sglang at
+# 28f1330c2aef. The facts of the page are added by hand.
 profile: glm-5.2-w4a8-8p-in128k-out1k-prefix90-50ms
 published:
   heading: GLM-5.2 W4A8 single-node long-context tuning

@@ -48,8 +48,7 @@ struct AnswerKey: Hashable, Sendable {
 
     /// Whether a model with random weights has had enough tests, and has repeated no answer.
     func isUnstable(_ engine: CanaryEngine, turn: Int) -> Bool {
-        engine.hasRandomWeights && turn > Self.learningTurns
-            && answers(of: engine).allSatisfy(\.isEmpty)
+        engine.hasRandomWeights && turn > Self.learningTurns && answers(of: engine).allSatisfy(\.isEmpty)
     }
 
     func question(for engine: CanaryEngine, turn: Int) -> Int {

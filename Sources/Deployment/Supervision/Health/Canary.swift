@@ -1,5 +1,6 @@
-// Sends test requests along the routes of the cluster, also under traffic, and checks their text. `/health` cannot do that: it
-// passes no transfer, runs no step of decode, and fails while an engine is busy. Protocols/health.md has the rules.
+// Sends test requests along the routes of the cluster, also under traffic, and checks their text. `/health` cannot do
+// that: it passes no transfer, runs no step of decode, and fails while an engine is busy. Protocols/health.md has the
+// rules.
 
 import Profiles
 public import Base
@@ -34,15 +35,11 @@ public struct Canary: Hashable, Sendable {
     // MARK: - Routes
 
     /// Sets the engines and routers that are tested.
-    public mutating func watch(
-        _ engines: [CanaryEngine], canPair: (ShardID, ShardID) -> Bool, at now: Instant
-    ) {
+    public mutating func watch(_ engines: [CanaryEngine], canPair: (ShardID, ShardID) -> Bool, at now: Instant) {
         let before = subjects
         subjects = [:]
         for engine in engines {
-            subjects[engine.shard] =
-                before[engine.shard]
-                ?? Subject(engine)
+            subjects[engine.shard] = before[engine.shard] ?? Subject(engine)
             subjects[engine.shard]?.update(to: engine, at: now)
             // The readmission delay of an ejected group begins now, even if it has long passed its tests.
             guard engine.awaitsTest, before[engine.shard]?.engine.awaitsTest == false else {
@@ -65,13 +62,10 @@ public struct Canary: Hashable, Sendable {
         key.keep(revisions: Set(engines.map(\.revision)))
     }
 
-    private static func routes(among engines: [CanaryEngine], _ canPair: (ShardID, ShardID) -> Bool)
-        -> [CanaryRoute]
-    {
+    private static func routes(among engines: [CanaryEngine], _ canPair: (ShardID, ShardID) -> Bool) -> [CanaryRoute] {
         let prefills = engines.filter { $0.role == .prefill }.map(\.shard)
         let decodes = engines.filter { $0.role == .decode }.map(\.shard)
-        func choose(for index: Int, from others: [ShardID], _ fits: (ShardID) -> Bool) -> [ShardID]
-        {
+        func choose(for index: Int, from others: [ShardID], _ fits: (ShardID) -> Bool) -> [ShardID] {
             var chosen: [ShardID] = []
             for step in others.indices where chosen.count < partners {
                 let other = others[(index + step) % others.count]
@@ -98,8 +92,7 @@ public struct Canary: Hashable, Sendable {
     /// The other routes that share an engine with this one. A router shares all.
     func siblings(of route: CanaryRoute) -> [CanaryRoute] {
         tests.keys.filter { other in
-            other != route && !other.isEntry
-                && (route.isEntry || other.engines.contains(where: route.engines.contains))
+            other != route && !other.isEntry && (route.isEntry || other.engines.contains(where: route.engines.contains))
         }.sorted()
     }
 
@@ -126,14 +119,10 @@ public struct Canary: Hashable, Sendable {
         return calls
     }
 
-    private func isDue(
-        _ route: CanaryRoute, _ test: RouteTest, every interval: Duration, at now: Instant
-    ) -> Bool {
+    private func isDue(_ route: CanaryRoute, _ test: RouteTest, every interval: Duration, at now: Instant) -> Bool {
         let engines = sides(of: route).map(\.engine)
         let pause = now - test.resultAt
-        let isInDoubt =
-            test.outcome == .failed
-            || engines.contains { $0.awaitsTest || $0.isStopped || $0.failsProbe }
+        let isInDoubt = test.outcome == .failed || engines.contains { $0.awaitsTest || $0.isStopped || $0.failsProbe }
         // A router passes on no DP rank, so its test would advance the round robin of the users.
         if route.isEntry, test.turn > 0, !isInDoubt, hasUsers(at: now) { return false }
         if test.turn == 0 || test.askedSlot != nil { return true }
@@ -152,20 +141,16 @@ public struct Canary: Hashable, Sendable {
     private func hasUsers(at now: Instant) -> Bool {
         subjects.values.contains {
             $0.progress.hasUsers || $0.hasAnsweredUsers(within: .seconds(15), at: now)
-        }
-            || tests.contains { !$0.key.isEntry && $0.value.outcome == .busy }
+        } || tests.contains { !$0.key.isEntry && $0.value.outcome == .busy }
     }
 
     // MARK: - Answers
 
     /// Takes the result of a call.
     /// - Returns: the next call, if the request stays open.
-    public mutating func answered(_ answer: CanaryAnswer, at now: Instant, wall: WallTime)
-        -> CanaryCall?
-    {
+    public mutating func answered(_ answer: CanaryAnswer, at now: Instant, wall: WallTime) -> CanaryCall? {
         let route = answer.call.route
-        guard var test = tests[route], let request = test.request,
-            request.call.request == answer.call.request
+        guard var test = tests[route], let request = test.request, request.call.request == answer.call.request
         else { return nil }
         for shard in route.engines {
             if let signs = answer[shard].earlier {
@@ -202,8 +187,7 @@ public struct Canary: Hashable, Sendable {
             guard shown.reply == nil, let ranks = shown.signs?.ranks, !ranks.isEmpty else {
                 return false
             }
-            return side.progress.showsAllRequests
-                && ranks.allSatisfy { $0.held == 0 && $0.sending == 0 }
+            return side.progress.showsAllRequests && ranks.allSatisfy { $0.held == 0 && $0.sending == 0 }
         }
         return isLost || test.isAnswerOverdue ? Self.lostAge : Self.longestAge
     }
@@ -218,8 +202,7 @@ public struct Canary: Hashable, Sendable {
             return true
         }
         for shard in route.engines {
-            func fail(_ text: String, _ evidence: CanaryFinding.Evidence?, isRefusal: Bool = false)
-            {
+            func fail(_ text: String, _ evidence: CanaryFinding.Evidence?, isRefusal: Bool = false) {
                 let failure = RouteTest.Failure(
                     symptom: .error(shard.group, text), blame: evidence.map { .init(shard, $0) })
                 test.fail(failure, isRefusal: isRefusal, at: now, wall: wall)
@@ -229,24 +212,19 @@ public struct Canary: Hashable, Sendable {
             case .failed(let text): fail(text, shard == route.prefill ? .reportsError : nil)
             case .unreachable(let text): fail(text, .unreachable)
             case .refused(let text):
-                fail(
-                    text, .reportsError,
-                    isRefusal: route.isEntry || answer[shard].isOverloaded != true)
+                fail(text, .reportsError, isRefusal: route.isEntry || answer[shard].isOverloaded != true)
             case .answered, nil: continue
             }
             return true
         }
-        guard case .answered(let text) = answer.generator.reply,
-            route.prefill == nil || answer.prefill.reply != nil
+        guard case .answered(let text) = answer.generator.reply, route.prefill == nil || answer.prefill.reply != nil
         else { return false }
         judgeText(text, answer.call, &test, at: now, wall: wall)
         return true
     }
 
     /// An engine that works may turn a test away, or give up on one that has waited. That is a wait, and no error.
-    private func overload(_ answer: CanaryAnswer, _ test: RouteTest, at now: Instant) -> RouteTest
-        .Wait?
-    {
+    private func overload(_ answer: CanaryAnswer, _ test: RouteTest, at now: Instant) -> RouteTest.Wait? {
         let sides = sides(of: answer.call.route)
         for side in sides where side.engine.failsProbe && side.processesWork(at: now) {
             // An HTTP server that computes accepts no connections.
@@ -287,9 +265,7 @@ public struct Canary: Hashable, Sendable {
 
     // MARK: - Late tests
 
-    private mutating func judgeDelay(
-        _ answer: CanaryAnswer, _ test: inout RouteTest, at now: Instant, wall: WallTime
-    ) {
+    private mutating func judgeDelay(_ answer: CanaryAnswer, _ test: inout RouteTest, at now: Instant, wall: WallTime) {
         let route = answer.call.route
         guard let generator = subjects[route.generator] else { return }
         if route.isEntry {
@@ -306,8 +282,7 @@ public struct Canary: Hashable, Sendable {
         let sides = LateTest(
             answer: answer, test: test, prefill: route.prefill.flatMap { subjects[$0] },
             generator: generator,
-            overtaken: overtaken(
-                answer.call, since: max(test.waitsSince, min(test.request?.began ?? now, recently))),
+            overtaken: overtaken(answer.call, since: max(test.waitsSince, min(test.request?.began ?? now, recently))),
             otherPrefills: isPrefillDraining ? .advances : activity(of: others, at: now), now: now
         ).sides
         if sides.count == 2, sides[0].own != .advances { compare(&test) }
@@ -316,11 +291,9 @@ public struct Canary: Hashable, Sendable {
             let wait = wait(for: holder.subject, sides.activity, test, at: now)
         {
             return test.keepWaiting(
-                wait, endsErrors: wait.delay == .saturated && generator.engine.failingRanks.isEmpty,
-                at: now)
+                wait, endsErrors: wait.delay == .saturated && generator.engine.failingRanks.isEmpty, at: now)
         }
-        test.fail(
-            timeout(of: test, sides, isPair: route.prefill != nil, at: now), at: now, wall: wall)
+        test.fail(timeout(of: test, sides, isPair: route.prefill != nil, at: now), at: now, wall: wall)
     }
 
     /// Nil if the test has failed. An unclear wait is a failure when it has outlasted every pass.
@@ -333,19 +306,16 @@ public struct Canary: Hashable, Sendable {
         case .unclear:
             guard now - (test.quietSince ?? now) < EngineProgress.longestPass else { return nil }
             return .init(
-                engine: subject.engine.shard,
-                delay: subject.processesWork(at: now) ? .processesWork : .unclear)
+                engine: subject.engine.shard, delay: subject.processesWork(at: now) ? .processesWork : .unclear)
         }
     }
 
     private func timeout(
         of test: RouteTest, _ sides: [LateTest.Side], isPair: Bool, at now: Instant
     ) -> RouteTest.Failure {
-        var failure = RouteTest.Failure(
-            symptom: .timeout, blame: sides.suspect.map { .init($0.shard, $0.evidence) })
+        var failure = RouteTest.Failure(symptom: .timeout, blame: sides.suspect.map { .init($0.shard, $0.evidence) })
         failure.isProof = sides.contains {
-            $0.activity == .stalled && $0.isConclusive
-                && $0.shard == failure.blame?.engine ?? $0.shard
+            $0.activity == .stalled && $0.isConclusive && $0.shard == failure.blame?.engine ?? $0.shard
         }
         failure.working = sides.first { $0.own == .advances }?.shard
         if let subject = sides.suspect?.subject, failure.blame?.isDirect == true {
@@ -364,8 +334,7 @@ public struct Canary: Hashable, Sendable {
         if engines.contains(where: { $0.engine.answersUsers || $0.advances(since: horizon) }) {
             return .advances
         }
-        return engines.contains { $0.processesWork(at: now) || $0.progress.isBlind }
-            ? .unclear : .stalled
+        return engines.contains { $0.processesWork(at: now) || $0.progress.isBlind } ? .unclear : .stalled
     }
 
     /// The engines of a call through which a test of another route has passed that began after `time`.
@@ -373,8 +342,7 @@ public struct Canary: Hashable, Sendable {
         siblings(of: call.route).compactMap { other in
             let passes = tests[other]?.passedAt ?? [:]
             let sharesGenerator = other.generator == call.route.generator
-            guard let began = sharesGenerator ? passes[call.rank] : passes.values.max(),
-                began > time
+            guard let began = sharesGenerator ? passes[call.rank] : passes.values.max(), began > time
             else { return nil }
             return sharesGenerator ? other.generator : other.prefill
         }

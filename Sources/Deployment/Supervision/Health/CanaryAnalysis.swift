@@ -1,4 +1,5 @@
-// Judges each engine and each router by the results of its routes. A failing route has two sides, and only one gets the blame.
+// Judges each engine and each router by the results of its routes. A failing route has two sides, and only one gets the
+// blame.
 
 public import Base
 
@@ -39,9 +40,7 @@ public struct CanaryAnalysis: Sendable {
         return report
     }
 
-    public mutating func judge(
-        _ canary: Canary, _ timing: Timing, at now: Instant, wall: WallTime
-    ) {
+    public mutating func judge(_ canary: Canary, _ timing: Timing, at now: Instant, wall: WallTime) {
         health = [:]
         unverified = [:]
         delays = [:]
@@ -85,15 +84,10 @@ public struct CanaryAnalysis: Sendable {
 
     // MARK: - Failing routes
 
-    private mutating func assignBlame(
-        _ route: CanaryRoute, _ test: RouteTest, _ canary: Canary, at now: Instant
-    ) {
-        guard let streak = test.streak, streak.isConfirmed,
-            var blame = culprit(of: route, streak, canary, at: now)
+    private mutating func assignBlame(_ route: CanaryRoute, _ test: RouteTest, _ canary: Canary, at now: Instant) {
+        guard let streak = test.streak, streak.isConfirmed, var blame = culprit(of: route, streak, canary, at: now)
         else { return }
-        if blame.engine == streak.last.working,
-            let other = route.engines.first(where: { $0 != blame.engine })
-        {
+        if blame.engine == streak.last.working, let other = route.engines.first(where: { $0 != blame.engine }) {
             blame = streak.blame ?? .init(other, .unexplained)
         }
         guard let subject = canary.subjects[blame.engine] else { return }
@@ -105,8 +99,7 @@ public struct CanaryAnalysis: Sendable {
         // A router refuses requests while it lacks workers, and its probe tells that.
         if route.isEntry, test.outcome == .refused { return }
         guard hasPassed && test.outcome != .refused || engine.awaitsTest else {
-            let answersUsers = canary.subjects[route.generator]?.hasAnsweredUsers(
-                within: Self.userMemory, at: now)
+            let answersUsers = canary.subjects[route.generator]?.hasAnsweredUsers(within: Self.userMemory, at: now)
             if test.outcome == .refused || answersUsers == true {
                 markUnverified(blame.engine, finding.symptom)
             } else {
@@ -116,8 +109,7 @@ public struct CanaryAnalysis: Sendable {
         }
 
         // The route may have failed for long because of its other side.
-        let since =
-            blamed[blame.engine]?.since ?? now + (.zero - max(streak.last.age, Self.findingDelay))
+        let since = blamed[blame.engine]?.since ?? now + (.zero - max(streak.last.age, Self.findingDelay))
         blamed[blame.engine] = (since, now)
         let duration = test.resultAt - max(streak.since, since)
         let proven = streak.provenSince.map { test.resultAt - max($0, since) } ?? .zero
@@ -147,8 +139,7 @@ public struct CanaryAnalysis: Sendable {
             $0.test.askedSlot != nil && now - streak.since < CanaryCall.longestWait
         }
         guard let prefill = route.prefill else {
-            let doEnginesPass =
-                !siblings.isEmpty && siblings.allSatisfy { $0.test.resultAt > streak.since }
+            let doEnginesPass = !siblings.isEmpty && siblings.allSatisfy { $0.test.resultAt > streak.since }
             let isAlone = !route.isEntry || doEnginesPass && canary.areEnginesIdle(at: now)
             return isAlone ? .init(route.generator, .alone) : nil
         }
@@ -162,8 +153,7 @@ public struct CanaryAnalysis: Sendable {
         }
         if generatorServes { return .init(prefill, .otherServes) }
         if isWaiting { return nil }
-        if others(prefill).contains(where: { $0.outcome == .passed && $0.resultAt > streak.since })
-        {
+        if others(prefill).contains(where: { $0.outcome == .passed && $0.resultAt > streak.since }) {
             return .init(generator, .otherServes)
         }
         let shared = route.engines.filter { engine in
@@ -182,7 +172,8 @@ public struct CanaryAnalysis: Sendable {
 
     // MARK: - Slow groups
 
-    /// The engines measure their passes themselves, so queues do not count. One slow pass may be the first use of a kernel.
+    /// The engines measure their passes themselves, so queues do not count. One slow pass may be the first use of a
+    /// kernel.
     private mutating func compareSpeeds(_ subjects: [Subject], at now: Instant, wall: WallTime) {
         let before = slowSince
         slowSince = [:]
@@ -207,8 +198,7 @@ public struct CanaryAnalysis: Sendable {
             let since = before[engine.shard] ?? Moment(instant: now, wall: wall)
             slowSince[engine.shard] = since
             let finding = CanaryFinding(
-                route: [engine.shard.group], .slow(factor: Int(min(factor, 1e6))), .alone,
-                since: since.wall)
+                route: [engine.shard.group], .slow(factor: Int(min(factor, 1e6))), .alone, since: since.wall)
             let time = (now - since.instant).flooredToSeconds
             health[engine.shard] = .failing(finding, for: time, provenFor: time)
         }
@@ -216,16 +206,12 @@ public struct CanaryAnalysis: Sendable {
 
     private mutating func warn(_ subjects: [Subject], _ canary: Canary) {
         for subject in subjects where [.decode, .mixed].contains(subject.engine.role) {
-            guard canary.key.isUnverified(subject.engine), unverified[subject.engine.shard] == nil
-            else { continue }
+            guard canary.key.isUnverified(subject.engine), unverified[subject.engine.shard] == nil else { continue }
             let text = canary.key.sample(of: subject.engine)?.spaced
-            markUnverified(
-                subject.engine.shard,
-                text.map { .wrongText($0, expected: TestQuestion.all[0].knownAnswer) })
+            markUnverified(subject.engine.shard, text.map { .wrongText($0, expected: TestQuestion.all[0].knownAnswer) })
         }
         let isUnstable = canary.tests.contains { route, test in
-            guard test.outcome == .passed, let engine = canary.subjects[route.generator]?.engine
-            else { return false }
+            guard test.outcome == .passed, let engine = canary.subjects[route.generator]?.engine else { return false }
             return canary.key.isUnstable(engine, turn: test.turn)
         }
         if isUnstable { warnings.append(.unknownAnswers(areStable: false)) }
@@ -234,8 +220,7 @@ public struct CanaryAnalysis: Sendable {
         }
         warnings += blind.map { [.noProgressCounters($0.engine.shard.group)] } ?? []
         for subject in subjects {
-            guard let (rank, found) = subject.progress.collapses.min(by: { $0.key < $1.key })
-            else { continue }
+            guard let (rank, found) = subject.progress.collapses.min(by: { $0.key < $1.key }) else { continue }
             warnings.append(.draftsRejected(subject.engine.shard.group, rank: rank, found))
         }
     }

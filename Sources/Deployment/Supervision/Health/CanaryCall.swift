@@ -1,5 +1,5 @@
-// What the leader asks about a route, and what the node at the beginning of that route answers. That node sends the request,
-// so the result does not depend on what the leader itself can reach.
+// What the leader asks about a route, and what the node at the beginning of that route answers. That node sends the
+// request, so the result does not depend on what the leader itself can reach.
 
 import Profiles
 public import Base
@@ -46,13 +46,12 @@ public struct CanaryCall: Codable, Hashable, Sendable {
 
     public static let slotLimit = 1024
 
-    /// The time between the two readings of a request that is late. An idle scheduler renews its snapshot once a second.
+    /// The time between the two readings of a request that is late. An idle scheduler renews its snapshot once a
+    /// second.
     public static let readingGap = Duration.seconds(2)
     public static let longestWait = Duration.seconds(30)
 
-    public init(
-        _ route: CanaryRoute, request: Int64, question: Int, slot: Int, rank: Int?, wait: Duration
-    ) {
+    public init(_ route: CanaryRoute, request: Int64, question: Int, slot: Int, rank: Int?, wait: Duration) {
         (self.route, self.request, self.question) = (route, request, question)
         (self.slot, self.rank, self.wait) = (slot, rank, wait)
     }
@@ -98,8 +97,8 @@ public struct CanaryAnswer: Codable, Hashable, Sendable {
     }
 }
 
-/// A prompt that repeats a few words. Every language model continues it with these words, by so wide a margin
-/// that inexact arithmetic does not matter. Decode finds the words only in the cache that prefill has sent.
+/// A prompt that repeats a few words. Every language model continues it with these words, by so wide a margin that
+/// inexact arithmetic does not matter. Decode finds the words only in the cache that prefill has sent.
 public struct TestQuestion: Sendable {
     let words: [String]
 

@@ -102,8 +102,7 @@ struct Subject: Hashable, Sendable {
     var isFrozen: Bool {
         // A pipelined prefill engine does not renew its snapshot while it only sends.
         let sendTime = engine.role == .prefill ? progress.sendTime : .zero
-        return progress.stillFor > progress.stillLimit(chunkTokens: engine.shape.chunkTokens)
-            + sendTime
+        return progress.stillFor > progress.stillLimit(chunkTokens: engine.shape.chunkTokens) + sendTime
     }
 
     /// Whether the engine as a whole is in a pass, or has ended a pass or a transfer since `horizon`.

@@ -1,5 +1,5 @@
-// What an engine tells about its own work, and what several such readings show. A busy engine and a hung one both answer late.
-// Only their progress tells them apart.
+// What an engine tells about its own work, and what several such readings show. A busy engine and a hung one both
+// answer late. Only their progress tells them apart.
 
 import Base
 
@@ -77,7 +77,8 @@ struct Pace: Hashable, Sendable {
         units = (Double(new.units) - Double(old.units)) / steps
     }
 
-    /// How many times as long a pass takes as that of a peer, for the same work. A larger pass may take longer in proportion.
+    /// How many times as long a pass takes as that of a peer, for the same work. A larger pass may take longer in
+    /// proportion.
     func slowdown(against peer: Pace) -> Double {
         seconds / max(peer.seconds * max(1, units / peer.units), Self.noise)
     }
@@ -142,9 +143,7 @@ struct EngineProgress: Hashable, Sendable {
         if old.sending == 0 || new.sending < old.sending && output == nil { sentAt = time }
         let work = role == .prefill ? (old.prefill, new.prefill) : (old.decode, new.decode)
         if let pace = Pace(from: work.0, to: work.1) { paces = paces.suffix(1) + [pace] }
-        if let pace = Pace(from: old.prefill, to: new.prefill), signs != nil,
-            pace.units > Double(Self.testTokens)
-        {
+        if let pace = Pace(from: old.prefill, to: new.prefill), signs != nil, pace.units > Double(Self.testTokens) {
             largePasses = largePasses.suffix(15) + [pace]
         }
         for rank in new.ranks { readAcceptance(of: rank) }
@@ -160,9 +159,7 @@ struct EngineProgress: Hashable, Sendable {
             sentAt = time
         }
         // Our own tests compute prompts too.
-        if let before = promptTokens, let after = new.promptTokens,
-            after &- before > Self.testTokens
-        {
+        if let before = promptTokens, let after = new.promptTokens, after &- before > Self.testTokens {
             computedAt = [computedAt, metricsReadAt].compactMap { $0 }.max()
         }
         output = count
@@ -170,15 +167,15 @@ struct EngineProgress: Hashable, Sendable {
         metricsReadAt = time
     }
 
-    /// Without counters, the cache and the queue show the passes. Those of decode also change by requests that only wait.
+    /// Without counters, the cache and the queue show the passes. Those of decode also change by requests that only
+    /// wait.
     private func hasComputed(from old: EngineSigns.Rank, to new: EngineSigns.Rank) -> Bool {
         // The health checks of others make tiny passes, also in a prefill engine that only waits.
         let noise = role == .prefill && old.queued == 0 ? Self.testTokens : 0
         if let work = new.prefill {
             return work.units &- (old.prefill?.units ?? 0) > noise || new.decode != old.decode
         }
-        let hasMoved =
-            (new.usedTokens &- old.usedTokens).magnitude > noise || new.queued < old.queued
+        let hasMoved = (new.usedTokens &- old.usedTokens).magnitude > noise || new.queued < old.queued
         return hasMoved && (role != .decode || new.running > 0)
     }
 
@@ -202,8 +199,8 @@ struct EngineProgress: Hashable, Sendable {
 
     var stillFor: Duration { (readAt ?? .zero) - (stillSince ?? .zero) }
 
-    /// How long the snapshots may stand still: a margin, and three times what the largest pass needs at the measured speed.
-    /// Decode renews them every 15 steps.
+    /// How long the snapshots may stand still: a margin, and three times what the largest pass needs at the measured
+    /// speed. Decode renews them every 15 steps.
     func stillLimit(chunkTokens: Int) -> Duration {
         guard let signs, !isBlind else { return Self.longestPass }
         func seconds(_ work: EngineSigns.Work, per count: Int) -> Double {
@@ -214,8 +211,7 @@ struct EngineProgress: Hashable, Sendable {
             ?? seconds(signs.prefill, per: signs.prefill.units)
         let pass = perToken * Double(chunkTokens)
         let steps = 15 * max(seconds(signs.decode, per: signs.decode.steps), 0)
-        let expected =
-            role == .decode ? max(steps, 15 * (paces.last?.seconds ?? 0)) : max(pass, steps)
+        let expected = role == .decode ? max(steps, 15 * (paces.last?.seconds ?? 0)) : max(pass, steps)
         if role != .decode, signs.prefill.units == 0 { return Self.longestPass }
         return .seconds(min((role == .decode ? 10 : 6) + 3 * expected, Self.longestPass.inSeconds))
     }

@@ -90,10 +90,7 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
     /// When the route was last seen to work.
     public let since: WallTime
 
-    public init(
-        route: [GroupName], rank: Int? = nil, _ symptom: Symptom, _ evidence: Evidence,
-        since: WallTime
-    ) {
+    public init(route: [GroupName], rank: Int? = nil, _ symptom: Symptom, _ evidence: Evidence, since: WallTime) {
         (self.route, self.rank, self.symptom) = (route, rank, symptom)
         (self.evidence, self.since) = (evidence, since)
     }
@@ -101,8 +98,7 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
     /// Whether the partner may be at fault too, because nothing but the failing pair speaks against the group.
     public var mayLieInPair: Bool {
         route.count > 1
-            && [.unexplained, .reportsError, .neverPassed, .failsWithAll, .computesWrongToken]
-                .contains(evidence)
+            && [.unexplained, .reportsError, .neverPassed, .failsWithAll, .computesWrongToken].contains(evidence)
     }
 
     /// A slow group still gives right answers.

@@ -53,8 +53,8 @@ public enum HealthVerdict: Hashable, Sendable {
 }
 
 extension GroupView {
-    /// Whether the tests have failed for so long that waiting will not help. The weaker the evidence, the longer the wait.
-    /// `awaitsNetwork`: whether a node that is silent, or has just returned, may explain the failures.
+    /// Whether the tests have failed for so long that waiting will not help. The weaker the evidence, the longer the
+    /// wait. `awaitsNetwork`: whether a node that is silent, or has just returned, may explain the failures.
     public func mustEndForTests(_ timing: Timing, awaitsNetwork: Bool) -> Bool {
         guard case .failing(let finding, let time, let proven) = health,
             let wait = waitBeforeEnd(for: finding, timing, awaitsNetwork: awaitsNetwork)
@@ -63,9 +63,7 @@ extension GroupView {
     }
 
     /// How long the tests may fail: from the time with a proof to the time without one. Nil if the group never ends.
-    func waitBeforeEnd(for finding: CanaryFinding, _ timing: Timing, awaitsNetwork: Bool)
-        -> ClosedRange<Duration>?
-    {
+    func waitBeforeEnd(for finding: CanaryFinding, _ timing: Timing, awaitsNetwork: Bool) -> ClosedRange<Duration>? {
         if finding.isSlow {
             let limit = max(timing.unresponsiveAfter, timing.settleAfter)
             return takesTraffic ? nil : limit...limit

@@ -1,5 +1,6 @@
-// Judges a test that has no answer yet. SGLang has more healthy waits than any list could name. So this file does not ask
-// why the test waits. It asks what shows that an engine does no work, and without such evidence the test goes on waiting.
+// Judges a test that has no answer yet. SGLang has more healthy waits than any list could name. So this file does not
+// ask why the test waits. It asks what shows that an engine does no work, and without such evidence the test goes on
+// waiting.
 
 import Base
 
@@ -75,8 +76,7 @@ struct LateTest {
             return Side(subject: subject, own: .advances)
         }
         // Passes without output may also serve requests that the metrics leave out.
-        let isConclusive =
-            evidence != .alone || test.isAnswerOverdue && answer.generator.signs?.output != nil
+        let isConclusive = evidence != .alone || test.isAnswerOverdue && answer.generator.signs?.output != nil
         return Side(
             subject: subject, own: mayWork(subject, despite: evidence) ? .unclear : .stalled,
             evidence: evidence,
@@ -85,9 +85,7 @@ struct LateTest {
 
     private func judgeUnreadable(_ subject: Subject) -> Side {
         let progress = subject.progress
-        if subject.engine.answersUsers || progress.hasOutput(since: horizon)
-            || progress.hasComputed(since: horizon)
-        {
+        if subject.engine.answersUsers || progress.hasOutput(since: horizon) || progress.hasComputed(since: horizon) {
             return Side(subject: subject, own: .advances)
         }
         let isSilent = subject.engine.failsProbe
@@ -101,8 +99,7 @@ struct LateTest {
     private func evidence(against subject: Subject) -> CanaryFinding.Evidence? {
         let progress = subject.progress
         let isPrefill = subject.engine.role == .prefill
-        let computes = progress.hasComputed(
-            since: horizon, rank: isPrefill ? nil : answer.call.rank)
+        let computes = progress.hasComputed(since: horizon, rank: isPrefill ? nil : answer.call.rank)
         // The output is that of all DP ranks. It counts unless the counters show that this one stands still.
         let mayCompute = isPrefill || computes || progress.isStill || progress.isBlind
         if progress.hasOutput(since: horizon), mayCompute {
@@ -161,9 +158,7 @@ struct LateTest {
 
     /// Decode waits for the cache of the test, and before that for the caches of the prompts that fill its room.
     private func activity(awaitedBy side: Side, prefill own: Activity) -> Activity? {
-        if generator.engine.isStopped
-            || [.neverScheduled, .alone, .unreachable].contains(side.evidence)
-        {
+        if generator.engine.isStopped || [.neverScheduled, .alone, .unreachable].contains(side.evidence) {
             return nil
         }
         if generator.isFrozen, generator.progress.signs?.hasRunning == true { return nil }

@@ -103,9 +103,7 @@ struct RouteTest: Hashable, Sendable {
     // MARK: - Requests
 
     /// Begins a request. It goes to the rank that fails, or else to the next one with room.
-    mutating func begin(_ route: CanaryRoute, _ sides: [Subject], question: Int, at now: Instant)
-        -> CanaryCall
-    {
+    mutating func begin(_ route: CanaryRoute, _ sides: [Subject], question: Int, at now: Instant) -> CanaryCall {
         let ranks = sides.last?.progress.signs?.ranks ?? []
         let slots = max(1, sides.map { $0.progress.signs?.ranks.count ?? 1 }.max() ?? 1)
         func rank(_ slot: Int) -> EngineSigns.Rank? {
@@ -125,8 +123,7 @@ struct RouteTest: Hashable, Sendable {
             route, request: now.nanoseconds / 1_000_000, question: question,
             slot: chosen, rank: rank(chosen)?.number,
             wait: min(max(Self.firstWait, usual * 2), CanaryCall.longestWait).flooredToSeconds)
-        call.repetitions = TestQuestion.all[question].repetitions(
-            for: sides.first?.engine.shape ?? PassShape())
+        call.repetitions = TestQuestion.all[question].repetitions(for: sides.first?.engine.shape ?? PassShape())
         if route.prefill != nil, let count = sides.first?.progress.signs?.ranks.count, count > 1,
             CanaryCall.slotLimit.isMultiple(of: count)
         {
@@ -149,8 +146,7 @@ struct RouteTest: Hashable, Sendable {
     /// Counts the steps for `isAnswerOverdue`.
     mutating func countSteps(_ answer: CanaryAnswer) {
         let hasCache = answer.call.route.prefill == nil || answer.prefill.reply != nil
-        guard hasCache, let rank = answer.generator.signs?[answer.call.rank], rank.queued == 0
-        else {
+        guard hasCache, let rank = answer.generator.signs?[answer.call.rank], rank.queued == 0 else {
             stepsAtStart = nil
             isAnswerOverdue = false
             return
@@ -175,7 +171,8 @@ struct RouteTest: Hashable, Sendable {
         healthySince = healthySince ?? now
     }
 
-    /// Nothing shows a fault. Wrong texts stay in doubt, and so do errors unless `endsErrors`. This time does not count for them.
+    /// Nothing shows a fault. Wrong texts stay in doubt, and so do errors unless `endsErrors`. This time does not count
+    /// for them.
     mutating func keepWaiting(_ reason: Wait, endsErrors: Bool = false, at now: Instant) {
         // After a finding, one sign of work may be chance too.
         let isFirstSign = outcome == .failed && streak?.isConfirmed == true
@@ -197,15 +194,13 @@ struct RouteTest: Hashable, Sendable {
         askedSlot = nil
     }
 
-    mutating func fail(_ failure: Failure, isRefusal: Bool = false, at now: Instant, wall: WallTime)
-    {
+    mutating func fail(_ failure: Failure, isRefusal: Bool = false, at now: Instant, wall: WallTime) {
         guard let request else { return }
         let since = min(request.calledAt, now + (.zero - failure.age))
         let lastGood = wall + (min(goodAt ?? since, since) - now)
         // The time of refusals counts for no other failure.
         if outcome == .refused, !isRefusal { streak = nil }
-        var new =
-            streak ?? FailureStreak(since: since, lastGood: lastGood, call: request.call, last: failure)
+        var new = streak ?? FailureStreak(since: since, lastGood: lastGood, call: request.call, last: failure)
         new.isRepeated = streak != nil
         new.last = failure
         new.provenSince = failure.isProof ? new.provenSince ?? since : nil

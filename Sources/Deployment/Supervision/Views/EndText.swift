@@ -15,8 +15,7 @@ extension EndReason {
     public var text: String {
         switch self {
         case .rankFailed(let problem, let silentRank, let absent):
-            ([problem.text] + (silentRank.map { [$0.text] } ?? []) + absent.map(\.text))
-                .joined(separator: "; ")
+            ([problem.text] + (silentRank.map { [$0.text] } ?? []) + absent.map(\.text)).joined(separator: "; ")
         case .loadStalled(let place, _, let blocked?, let time):
             "\(place.text): \(blocked.text), and \(Self.stall(time))"
         case .loadStalled(let place, let progress, nil, let time):
@@ -47,7 +46,10 @@ extension EndReason {
         case .jointRestart(let group, let failure):
             "\(group) has restarted alone, and \(failure.symptomText). Nothing serves, so all groups restart together"
         case .decodeRankLimit(let limit, let version):
-            "decode restarts, and with MemFabric \(version) a prefill rank can meet only \(limit) decode ranks in its life"
+            """
+            decode restarts, and with MemFabric \(version) a prefill rank can meet only \(limit) decode \
+            ranks in its life
+            """
         case .storeLost(let owner, let ended):
             "shares the transfer store\(owner.isStore ? "" : " of \(owner)"), "
                 + (ended.map { "whose generation \($0) ended" } ?? "which has lost its content")

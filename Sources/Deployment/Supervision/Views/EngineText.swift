@@ -14,8 +14,7 @@ extension EndReason {
     public var withoutEngineText: EndReason {
         switch self {
         case .rankFailed(let problem, let silent, let absent):
-            .rankFailed(
-                problem.withoutEngineText, silentRank: silent?.withoutEngineText, absent: absent)
+            .rankFailed(problem.withoutEngineText, silentRank: silent?.withoutEngineText, absent: absent)
         case .canaryFailed(let place, let finding): .canaryFailed(place, finding.withoutEngineText)
         case .accused(let place, let seen): .accused(place, seen: seen.withoutEngineText)
         case .failedAfterLoss(let place, let problem):

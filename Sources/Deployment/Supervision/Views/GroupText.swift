@@ -11,15 +11,15 @@ extension GroupReason {
             "\(wait.text); this does not end by itself, an operator must act "
                 + "(it has lasted for more than \(limit.wholeSeconds))"
         case .backoff(let rule, let lastEnd):
-            rule.text
-                + clause(
-                    lastEnd?.kind == .failure ? ": " : ". The last end was not a failure: ",
-                    lastEnd?.text)
+            rule.text + clause(lastEnd?.kind == .failure ? ": " : ". The last end was not a failure: ", lastEnd?.text)
         case .gaveUp(let rule, let lastEnd):
             "\(rule.text): \(lastEnd.text); an operator must restart the group"
         case .loading(let reason): reason.text
         case .stalled(let place, let progress):
-            "no rank has made progress for half of `timing.load_stall`; the group waits for \(place.text) (\(progress.text))"
+            """
+            no rank has made progress for half of `timing.load_stall`; \
+            the group waits for \(place.text) (\(progress.text))
+            """
         case .rank(let problem, let silentRank): problem.text + clause("; ", silentRank?.text)
         case .agentsAbsent(let nodes, let master):
             "the agent of \(list(nodes)) is out of reach" + clause("; rank 0 ", master?.text)
@@ -101,8 +101,7 @@ extension GroupWait {
         case .unplaced(let failure, let nodes):
             "for nodes: \(failure.fact); " + (nodes.isEmpty ? failure.remedy : nodes.text)
         case .decodeTimeout(let time):
-            "until decode has noticed that the previous generation is gone, "
-                + "\(time.wholeSeconds) after its end"
+            "until decode has noticed that the previous generation is gone, " + "\(time.wholeSeconds) after its end"
         case .store(let owner, let isStopped):
             (owner.isStore
                 ? "for the transfer store"
@@ -138,7 +137,10 @@ extension Deadline {
         case .leaveNode:
             "If a process is left \(limit.wholeSeconds) after its last request, the group leaves that node."
         case .replaceLaunch:
-            "After \(limit.wholeSeconds), a change is rolled back. A group that has served tries other nodes, and then its fallback."
+            """
+            After \(limit.wholeSeconds), a change is rolled back. \
+            A group that has served tries other nodes, and then its fallback.
+            """
         case .proceed: "The leader waits for this at most \(limit.wholeSeconds)."
         }
     }
@@ -185,7 +187,10 @@ extension [RejectedSpare] {
             case .unfit: "\(spare.node) cannot run a rank (see `glm-agent doctor`)"
             case .cordoned: "\(spare.node) is cordoned"
             case .recovering:
-                "\(spare.node) has just returned, and is used when it stays (or at once after `glm-agent uncordon \(spare.node)`)"
+                """
+                \(spare.node) has just returned, and is used when it stays (or at once after \
+                `glm-agent uncordon \(spare.node)`)
+                """
             case .noRoom: "\(spare.node) has no room, or is of another super pod"
             }
         }

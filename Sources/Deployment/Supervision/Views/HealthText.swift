@@ -10,8 +10,7 @@ extension TestQuestion {
 
 extension CanaryFinding {
     var symptomText: String {
-        let place =
-            route.map(\.name).joined(separator: " and ") + (rank.map { " (DP rank \($0))" } ?? "")
+        let place = route.map(\.name).joined(separator: " and ") + (rank.map { " (DP rank \($0))" } ?? "")
         let requests = "test requests through \(place)"
         return switch symptom {
         case .timeout: "\(requests) get no answer"
@@ -51,17 +50,33 @@ extension CanaryWarning {
     public var text: String {
         switch self {
         case .neverPassed(let finding):
-            "\(finding.symptomText). The tests may not suit this deployment, so they restart nothing. Check its answers with a client"
+            """
+            \(finding.symptomText). The tests may not suit this deployment, so they restart nothing. \
+            Check its answers with a client
+            """
         case .unknownAnswers(areStable: true):
-            "the model does not continue a simple repetition of words. Its own first answers count as right. Check its answers with a client"
+            """
+            the model does not continue a simple repetition of words. Its own first answers count as right. \
+            Check its answers with a client
+            """
         case .unknownAnswers(areStable: false):
-            "the model does not continue a simple repetition of words, and its answers vary. So wrong text restarts nothing. Check its answers with a client"
+            """
+            the model does not continue a simple repetition of words, and its answers vary. \
+            So wrong text restarts nothing. Check its answers with a client
+            """
         case .noProgressCounters(let group):
-            "\(group) does not report the progress of its ranks, as SGLang does since 0.5.17. So a hang is found only after \(EngineProgress.longestPass.wholeSeconds)"
+            """
+            \(group) does not report the progress of its ranks, as SGLang does since 0.5.17. \
+            So a hang is found only after \(EngineProgress.longestPass.wholeSeconds)
+            """
         case .noMetrics(let groups):
-            "without --enable-metrics, failed transfers and lost answers of \(groups.map(\.name).joined(separator: ", ")) are found later"
+            """
+            without --enable-metrics, failed transfers and lost answers of \
+            \(groups.map(\.name).joined(separator: ", ")) are found later
+            """
         case .draftsRejected(let group, let rank, let found):
-            "DP rank \(rank) of \(group) rejects nearly all draft tokens: a step gives \(Double(found.now) / 100) tokens, "
+            "DP rank \(rank) of \(group) rejects nearly all draft tokens: "
+                + "a step gives \(Double(found.now) / 100) tokens, "
                 + "and usually \(Double(found.usual) / 100). Its answers may be garbled; check them with a client"
         }
     }

@@ -16,7 +16,8 @@ extension ShardReason {
         case .deploymentUnknown: "its deployment is not known yet"
         case .notServingYet(let result): result.text(hasServed: false)
         case .loadsLong(let limit, let result):
-            "has loaded for more than \(limit.wholeSeconds) (`timing.load_limit`), and continues while it makes progress: "
+            "has loaded for more than \(limit.wholeSeconds) (`timing.load_limit`), "
+                + "and continues while it makes progress: "
                 + result.text(hasServed: false)
         case .servesOnlyInLog(let time, let result):
             "its log says that it serves, but its probes have failed for \(time.wholeSeconds): "
@@ -58,8 +59,7 @@ extension ShardDamage {
             "has lost scheduler\(ended.count > 1 ? "s" : "") \(firstFew(ended.map(\.text))); "
                 + "\(running) of \(expected) run"
         case .unkillable(let processIDs):
-            "still has process\(processIDs.count > 1 ? "es" : "") "
-                + "\(list(processIDs)), which SIGKILL cannot end"
+            "still has process\(processIDs.count > 1 ? "es" : "") " + "\(list(processIDs)), which SIGKILL cannot end"
         }
     }
 }

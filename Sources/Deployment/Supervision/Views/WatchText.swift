@@ -41,7 +41,6 @@ extension RestartForecast {
         if wait.upperBound > wait.lowerBound {
             restart += ", or \(moment(wait.upperBound)) if one of its processes may still work"
         }
-        return (since == nil ? "an agent that had seen this service answer " : "the agent ")
-            + restart
+        return (since == nil ? "an agent that had seen this service answer " : "the agent ") + restart
     }
 }

@@ -43,9 +43,7 @@ public struct ServiceWatch: Sendable {
 
     /// The worst result of a group. A router gets no tests under traffic, so that does not count against the service.
     public var result: WatchResult {
-        let worst =
-            groups.filter { !$0.isRouter || $0.result != .untested }.map(\.result).max()
-            ?? .untested
+        let worst = groups.filter { !$0.isRouter || $0.result != .untested }.map(\.result).max() ?? .untested
         return hasUnseenWorkers ? max(worst, .untested) : worst
     }
 
@@ -68,13 +66,9 @@ public struct ServiceWatch: Sendable {
     }
 
     /// Judges all groups. `servers` are those that are known now.
-    public mutating func step(_ servers: [WatchedServer], at now: Instant, wall: WallTime)
-        -> [Request]
-    {
+    public mutating func step(_ servers: [WatchedServer], at now: Instant, wall: WallTime) -> [Request] {
         groups = servers.sorted { $0.name < $1.name }.map { server in
-            var group =
-                groups.first { $0.server.name == server.name }
-                ?? WatchedGroup(server, at: now, wall: wall)
+            var group = groups.first { $0.server.name == server.name } ?? WatchedGroup(server, at: now, wall: wall)
             group.server = server
             return group
         }
@@ -116,9 +110,7 @@ public struct ServiceWatch: Sendable {
 
     /// Takes the result of a test.
     /// - Returns: the next call, if the request stays open.
-    public mutating func answered(_ answer: CanaryAnswer, at now: Instant, wall: WallTime)
-        -> CanaryCall?
-    {
+    public mutating func answered(_ answer: CanaryAnswer, at now: Instant, wall: WallTime) -> CanaryCall? {
         let next = canary.answered(answer, at: now, wall: wall)
         guard isRight(answer) else { return next }
         let call = answer.call

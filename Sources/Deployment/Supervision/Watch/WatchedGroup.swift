@@ -30,10 +30,7 @@ public struct WatchedGroup: Sendable {
     /// The events of the present failure.
     private var told: [WatchEvent.Kind] = []
 
-    init(
-        _ server: WatchedServer, generation: Generation = Generation(1), at now: Instant,
-        wall: WallTime
-    ) {
+    init(_ server: WatchedServer, generation: Generation = Generation(1), at now: Instant, wall: WallTime) {
         let shard = ShardID(group: server.name, generation: generation, rank: .master)
         self.server = server
         readings = Subject(CanaryEngine(shard))
@@ -103,9 +100,7 @@ public struct WatchedGroup: Sendable {
         if let number = rank ?? onlyRank { rightAt[number] = wall }
     }
 
-    mutating func dueProbe(_ settings: ServiceWatch.Settings, at now: Instant, wall: WallTime)
-        -> ProbeKind?
-    {
+    mutating func dueProbe(_ settings: ServiceWatch.Settings, at now: Instant, wall: WallTime) -> ProbeKind? {
         for case .probe(let kind) in step(.tick, at: now, wall: wall) {
             let mayGenerate = settings.sendsTests && !health.overrulesProbe
             return isRouter || mayGenerate ? kind : .ping
@@ -114,9 +109,7 @@ public struct WatchedGroup: Sendable {
     }
 
     @discardableResult
-    private mutating func step(_ input: ShardInput, at now: Instant, wall: WallTime)
-        -> [ShardAction]
-    {
+    private mutating func step(_ input: ShardInput, at now: Instant, wall: WallTime) -> [ShardAction] {
         var actions: [ShardAction] = []
         probes.step(input, at: now, wall: wall, into: &actions)
         return actions
@@ -125,13 +118,11 @@ public struct WatchedGroup: Sendable {
     // MARK: - The result
 
     mutating func judge(
-        _ canary: Canary, _ analysis: CanaryAnalysis, _ settings: ServiceWatch.Settings, at now: Instant,
-        wall: WallTime
+        _ canary: Canary, _ analysis: CanaryAnalysis, _ settings: ServiceWatch.Settings, at now: Instant, wall: WallTime
     ) {
         health = analysis[shard]
         let master = RankView(
-            node: NodeID(server.http.host), rank: .master, absentSince: nil, hasReported: true,
-            report: probes.report)
+            node: NodeID(server.http.host), rank: .master, absentSince: nil, hasReported: true, report: probes.report)
         var view = GroupView(ranks: [master])
         // `GroupMachine` waits longer for a group that has served at its first decision, as after a change of leader.
         view.hasServed = hasServed && hasProbeResult
@@ -141,9 +132,7 @@ public struct WatchedGroup: Sendable {
         let decision = machine.decide(view, at: now)
         verdict = decision.verdict(on: view, at: now)
         forecast = restartForecast(view, at: wall)
-        (result, reason) =
-            resultOfDecision(decision) ?? resultOfTests(canary, analysis)
-            ?? resultOfReadings(settings)
+        (result, reason) = resultOfDecision(decision) ?? resultOfTests(canary, analysis) ?? resultOfReadings(settings)
     }
 
     private func restartForecast(_ view: GroupView, at wall: WallTime) -> RestartForecast? {
@@ -154,22 +143,17 @@ public struct WatchedGroup: Sendable {
         case .neverAnswered(let finding): failing = (finding, nil, false)
         case .unknown, .healthy, .busy: return nil
         }
-        guard
-            let wait = view.waitBeforeEnd(
-                for: failing.finding, machine.policy.timing, awaitsNetwork: false)
-        else {
+        guard let wait = view.waitBeforeEnd(for: failing.finding, machine.policy.timing, awaitsNetwork: false) else {
             return nil
         }
         return RestartForecast(
-            wait: failing.isProven ? wait.lowerBound...wait.lowerBound : wait,
-            since: forecast?.since ?? failing.since)
+            wait: failing.isProven ? wait.lowerBound...wait.lowerBound : wait, since: forecast?.since ?? failing.since)
     }
 
     /// Nil if the agent would call the group ready.
     private func resultOfDecision(_ decision: GroupDecision) -> (WatchResult, WatchReason?)? {
         if hasServed {
-            return decision.condition == .ready
-                ? nil : (.failing, decision.reason.map(WatchReason.group))
+            return decision.condition == .ready ? nil : (.failing, decision.reason.map(WatchReason.group))
         }
         if hasEnded { return (.failing, .ended) }
         guard let probe = probes.report.reason else { return (.pending, nil) }
@@ -177,9 +161,7 @@ public struct WatchedGroup: Sendable {
     }
 
     /// Nil if the group gets no tests.
-    private func resultOfTests(_ canary: Canary, _ analysis: CanaryAnalysis) -> (
-        WatchResult, WatchReason?
-    )? {
+    private func resultOfTests(_ canary: Canary, _ analysis: CanaryAnalysis) -> (WatchResult, WatchReason?)? {
         let tests = canary.tests.filter { $0.key.engines.contains(shard) }.sorted {
             $0.key < $1.key
         }
@@ -192,9 +174,7 @@ public struct WatchedGroup: Sendable {
             if isLearning || hasRankToTest(afterTests: tests[0].value.turn) {
                 return (.pending, nil)
             }
-            return (
-                .unverified, .tests(report.result == .unverified ? report : TestReport(.unverified))
-            )
+            return (.unverified, .tests(report.result == .unverified ? report : TestReport(.unverified)))
         }
         if report.result == .unverified { return (.unverified, .tests(report)) }
         for (route, test) in tests {
@@ -213,8 +193,7 @@ public struct WatchedGroup: Sendable {
         return (.pending, .tests(report))
     }
 
-    private func resultOfReadings(_ settings: ServiceWatch.Settings) -> (WatchResult, WatchReason?)
-    {
+    private func resultOfReadings(_ settings: ServiceWatch.Settings) -> (WatchResult, WatchReason?) {
         if isRouter { return (hasProbeResult ? .untested : .pending, nil) }
         let progress = readings.progress
         if progress.isStill, !progress.isBlind {

@@ -66,8 +66,7 @@ public struct EngineArguments: Hashable, Sendable {
         port = try flags.port("--port") ?? 30000
         let shape = try WorldShape(flags)
         self.shape = shape
-        usesDataParallelAttention =
-            flags.has("--enable-dp-attention/--attn-dp-size") && shape.dataParallel > 1
+        usesDataParallelAttention = flags.has("--enable-dp-attention/--attn-dp-size") && shape.dataParallel > 1
         nodeRank = try flags.integer("--node-rank") ?? 0
         distInit = try flags.text("--dist-init-addr/--nccl-init-addr").map {
             text throws(ArgumentError) in
@@ -80,8 +79,7 @@ public struct EngineArguments: Hashable, Sendable {
         usesTransferStore = shape.role != .mixed && backend == "ascend"
         contextLength = try flags.integer("--context-length") ?? 202_752
         attentionRanks = usesDataParallelAttention ? shape.dataParallel : 1
-        runningLimit = max(
-            1, (try flags.integer("--max-running-requests") ?? .max) / attentionRanks)
+        runningLimit = max(1, (try flags.integer("--max-running-requests") ?? .max) / attentionRanks)
         let chunk = try flags.integer("--chunked-prefill-size") ?? -1
         chunkTokens = chunk > 0 ? max(1, chunk / attentionRanks) : .max
         try check()

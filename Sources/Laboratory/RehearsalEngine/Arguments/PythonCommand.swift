@@ -7,9 +7,7 @@ enum PythonCommand {
 
     /// - Returns: the module and the words after it.
     /// - Throws: a usage error if the command names no module.
-    static func split(
-        _ command: [String]
-    ) throws(ArgumentError) -> (module: String, argv: [String]) {
+    static func split(_ command: [String]) throws(ArgumentError) -> (module: String, argv: [String]) {
         guard let flag = command.firstIndex(of: "-m"), flag + 1 < command.count else {
             throw .usage("expected python3 -m MODULE …, got: \(command.joined(separator: " "))")
         }

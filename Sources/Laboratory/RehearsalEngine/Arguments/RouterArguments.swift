@@ -48,9 +48,7 @@ struct RouterArguments: Hashable, Sendable {
     init(parsing argv: [String]) throws(ArgumentError) {
         let flags = try FlagList(parsing: argv)
         isDisaggregated = flags.has("--pd-disaggregation")
-        listen = Endpoint(
-            host: try flags.text("--host") ?? "0.0.0.0",
-            port: try flags.port("--port") ?? 30000)
+        listen = Endpoint(host: try flags.text("--host") ?? "0.0.0.0", port: try flags.port("--port") ?? 30000)
         metrics = Endpoint(
             host: try flags.text("--prometheus-host") ?? listen.host,
             port: try flags.port("--prometheus-port") ?? 29000)
@@ -61,8 +59,7 @@ struct RouterArguments: Hashable, Sendable {
         startupTimeout = .seconds(try flags.integer("--worker-startup-timeout-secs") ?? 1800)
         requestTimeout = .seconds(try flags.integer("--request-timeout-secs") ?? 1800)
         apiKey = try flags.text("--api-key")
-        attempts =
-            try flags.has("--disable-retries") ? 1 : flags.integer("--retry-max-retries") ?? 5
+        attempts = try flags.has("--disable-retries") ? 1 : flags.integer("--retry-max-retries") ?? 5
         backoff = .milliseconds(try flags.integer("--retry-initial-backoff-ms") ?? 50)
         shutdownGrace = .seconds(try flags.integer("--shutdown-grace-period-secs") ?? 180)
         for url in flags.uses("--worker-urls").joined() where !isDisaggregated {

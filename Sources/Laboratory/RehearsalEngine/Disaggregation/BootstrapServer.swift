@@ -77,8 +77,7 @@ final class BootstrapServer {
         let count = registered.values.reduce(0, +)
         guard count == shape.deviceCount else {
             return .text(
-                "Prefill server not fully registered yet (\(count) workers registered).",
-                status: .serviceUnavailable)
+                "Prefill server not fully registered yet (\(count) workers registered).", status: .serviceUnavailable)
         }
         return .json([
             "attn_tp_size": JSONValue(shape.tensorParallel / shape.dataParallel),

@@ -40,10 +40,7 @@ final class TransferRegistration {
     private var retry: LoopTimer?
 
     /// Tries the first registration once a second. `completion` gets its result.
-    init(
-        _ loop: Loop, at endpoint: Endpoint, attempts: Int, log: EngineLog,
-        completion: @escaping (Bool) -> Void
-    ) {
+    init(_ loop: Loop, at endpoint: Endpoint, attempts: Int, log: EngineLog, completion: @escaping (Bool) -> Void) {
         self.loop = loop
         self.endpoint = endpoint
         self.log = log

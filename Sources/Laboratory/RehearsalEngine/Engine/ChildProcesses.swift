@@ -1,5 +1,5 @@
-// The child processes of SGLang. Ours only have their titles. While one is stopped, the main process holds back the work
-// that would pass through it.
+// The child processes of SGLang. Ours only have their titles. While one is stopped, the main process holds back the
+// work that would pass through it.
 
 /// Holds actions back while it is closed, and then runs them in their order.
 final class Gate {

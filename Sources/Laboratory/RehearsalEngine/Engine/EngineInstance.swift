@@ -83,9 +83,7 @@ public final class EngineInstance {
 
     /// Starts the engine. All further steps run on the event loop.
     public func start() {
-        log(
-            "rehearsal engine in place of SGLang: node rank \(arguments.nodeRank) of \(arguments.nodeCount)"
-        )
+        log("rehearsal engine in place of SGLang: node rank \(arguments.nodeRank) of \(arguments.nodeCount)")
         for targeted in settings.faults where targeted.applies(to: arguments) {
             take(targeted.fault)
             if targeted.fault == .crashAtStart { return }
@@ -150,8 +148,7 @@ public final class EngineInstance {
     /// controller. Otherwise the main process continues forever.
     func childEnded(_ title: String) {
         isWedged = true
-        let isHidden =
-            arguments.usesDataParallelAttention && arguments.schedulerTitles.contains(title)
+        let isHidden = arguments.usesDataParallelAttention && arguments.schedulerTitles.contains(title)
         guard arguments.nodeRank == 0, !isHidden else { return }
         after(.seconds(1)) { engine in
             engine.log("Subprocess \(title) crashed. Triggering SIGQUIT for cleanup...")
@@ -202,8 +199,7 @@ public final class EngineInstance {
         let (stage, tensor) = worldRank.quotientAndRemainder(dividingBy: shape.tensorParallel)
         var scheduler = log
         scheduler.speaker = (shape.pipelineParallel > 1 ? "PP\(stage) " : "") + "TP\(tensor)"
-        let (lines, exception) = error.text(
-            device: devices - 1, accused: accusedNode * devices, address: address)
+        let (lines, exception) = error.text(device: devices - 1, accused: accusedNode * devices, address: address)
         lines.forEach(log.raw)
         if let exception {
             scheduler("Scheduler hit an exception: Traceback (most recent call last):")
@@ -217,14 +213,12 @@ public final class EngineInstance {
     private func openBootstrap() {
         let own = Endpoint(host: arguments.host, port: arguments.bootstrapPort)
         do {
-            resources.append(
-                try HTTPServer(loop, listen: .tcp(own), limits: .engine, handler: bootstrap.answer))
+            resources.append(try HTTPServer(loop, listen: .tcp(own), limits: .engine, handler: bootstrap.answer))
         } catch {
             // SGLang only logs this.
             log("Server error: the bootstrap server cannot listen on \(own): \(error)")
         }
-        guard arguments.usesTransferStore,
-            let endpoint = Endpoint(url: settings.storeURL, scheme: "tcp")
+        guard arguments.usesTransferStore, let endpoint = Endpoint(url: settings.storeURL, scheme: "tcp")
         else { return }
         // Every prefill engine tries to run the store, but only the one with the right address can bind it. On a
         // loopback address every process could, so the address is compared first.
@@ -294,8 +288,7 @@ public final class EngineInstance {
 
     private func formed(_ shape: WorldShape) {
         fabric = ForwardFabric(
-            shape, nodeRank: arguments.nodeRank, marksAnswers: settings.marksAnswers,
-            schedulers: children.schedulers
+            shape, nodeRank: arguments.nodeRank, marksAnswers: settings.marksAnswers, schedulers: children.schedulers
         ) { [weak self] in
             self?.meeting?.links[$1]?.send($0)
         }
@@ -389,8 +382,7 @@ public final class EngineInstance {
         guard attemptsLeft > 0 else {
             return log("ERROR Prefill instance failed to register to bootstrap server \(endpoint)")
         }
-        let rank = RankRegistration(
-            nodeRank: arguments.nodeRank, devices: arguments.shape.devicesPerNode)
+        let rank = RankRegistration(nodeRank: arguments.nodeRank, devices: arguments.shape.devicesPerNode)
         client.send(.json(.put, "http://\(endpoint)/route", rank.json, timeout: .seconds(5))) {
             [weak self] result in
             if case .success(let response) = result, response.status.isSuccess { return }
@@ -429,8 +421,7 @@ public final class EngineInstance {
             guard let self, sent != load.ranks else { return }
             sent = load.ranks
             for node in 1..<arguments.nodeCount {
-                meeting?.links[node]?.send(
-                    RankMessage(type: .metrics, text: load.page(ofNode: node)))
+                meeting?.links[node]?.send(RankMessage(type: .metrics, text: load.page(ofNode: node)))
             }
         }
         resources.append(timer)
@@ -473,9 +464,7 @@ public final class EngineInstance {
 
     private func injectFault(_ body: [UInt8]) -> HTTPResponse {
         struct Order: Decodable { let fault: String }
-        guard let name = try? Order(json: JSONValue(parsing: body)).fault,
-            let fault = Fault(name[...])
-        else {
+        guard let name = try? Order(json: JSONValue(parsing: body)).fault, let fault = Fault(name[...]) else {
             return .text("the body must be {\"fault\": …}\n", status: .badRequest)
         }
         guard canTakeWhileRunning(fault) else {

@@ -143,8 +143,7 @@ final class EngineSurface {
             "attn_cp_size": arguments.shape.attentionContextParallel.json,
             "nnodes": arguments.nodeCount.json, "node_rank": arguments.nodeRank.json,
             "dist_init_addr": JSONValue(arguments.distInit?.description),
-            "disaggregation_mode": .string(
-                arguments.role == .mixed ? "null" : arguments.role.rawValue),
+            "disaggregation_mode": .string(arguments.role == .mixed ? "null" : arguments.role.rawValue),
             "disaggregation_bootstrap_port": JSONValue(Int(arguments.bootstrapPort)),
             "context_length": arguments.contextLength.json,
             "status": .string(state == .ready ? "ready" : "starting"),

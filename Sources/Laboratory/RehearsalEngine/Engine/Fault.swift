@@ -68,8 +68,7 @@ struct TargetedFault: Hashable, Sendable {
         let (name, place) = rest.cut(at: "@")
         role = roleName.flatMap { Role(rawValue: String($0)) }
         guard let fault = Fault(name), role != nil || roleName == nil else {
-            throw .check(
-                "GLM_REHEARSAL_FAULT has '\(text)', which is no fault[@host[:port]][/role]")
+            throw .check("GLM_REHEARSAL_FAULT has '\(text)', which is no fault[@host[:port]][/role]")
         }
         self.fault = fault
         self.place = place.map(String.init)

@@ -26,10 +26,7 @@ final class GenerationReply {
     private let responder: HTTPResponder
     private var stream: HTTPStream?
 
-    init(
-        _ request: GenerationRequest, _ responder: HTTPResponder, number: Int, model: String,
-        at time: WallTime
-    ) {
+    init(_ request: GenerationRequest, _ responder: HTTPResponder, number: Int, model: String, at time: WallTime) {
         self.request = request
         self.responder = responder
         requestID = request.requestID ?? "rehearsal-\(number)"
@@ -92,9 +89,7 @@ final class GenerationReply {
     /// A stream has the status 200 even if it fails before its first token.
     func fail(_ message: String) {
         if request.isStreamed, stream == nil, !isOver { openStream() }
-        end(
-            with: RequestError(status: 500, message: message).document, status: .internalServerError
-        )
+        end(with: RequestError(status: 500, message: message).document, status: .internalServerError)
     }
 
     private func end(with document: JSONValue? = .none, status: HTTPStatus = .ok) {
@@ -119,11 +114,9 @@ final class GenerationReply {
     }
 
     private func native(_ tokens: [UInt64], isLast: Bool) -> JSONValue {
-        let reason: JSONValue =
-            isLast ? ["type": "length", "length": JSONValue(tokens.count)] : .null
+        let reason: JSONValue = isLast ? ["type": "length", "length": JSONValue(tokens.count)] : .null
         return [
-            "text": .string(
-                Vocabulary.text(of: tokens, after: request.prompt, rightTokens: rightTokens)),
+            "text": .string(Vocabulary.text(of: tokens, after: request.prompt, rightTokens: rightTokens)),
             "output_ids": .array(tokens.map { .integer(Int64($0)) }),
             "meta_info": [
                 "id": .string(requestID), "finish_reason": reason,

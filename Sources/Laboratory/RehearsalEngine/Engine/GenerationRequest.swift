@@ -67,9 +67,7 @@ struct GenerationRequest: Hashable, Sendable {
         bootstrap = try Self.bootstrap(body)
     }
 
-    private static func prompt(
-        _ dialect: Dialect, _ body: JSONValue
-    ) throws(RequestError) -> String {
+    private static func prompt(_ dialect: Dialect, _ body: JSONValue) throws(RequestError) -> String {
         switch dialect {
         case .native:
             if let text = body["text"]?.stringValue { return text }

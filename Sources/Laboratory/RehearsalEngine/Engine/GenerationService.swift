@@ -29,11 +29,9 @@ struct GenerationService {
         let length = Vocabulary.count(generation.prompt) + generation.tokenLimit
         guard length <= arguments.contextLength else {
             throw .bad(
-                "the request takes \(length) tokens, more than the context length of "
-                    + "\(arguments.contextLength)")
+                "the request takes \(length) tokens, more than the context length of " + "\(arguments.contextLength)")
         }
-        let needsNoDecode =
-            settings.isAtLeastVersion1 && arguments.role == .prefill && generation.tokenLimit <= 1
+        let needsNoDecode = settings.isAtLeastVersion1 && arguments.role == .prefill && generation.tokenLimit <= 1
         guard arguments.role == .mixed || needsNoDecode || generation.bootstrap != nil else {
             throw .bad("Disaggregated request received without bootstrap room id.")
         }
@@ -83,10 +81,7 @@ struct GenerationService {
         }
     }
 
-    private func run(
-        _ reply: GenerationReply, _ sequence: ToySequence,
-        _ onToken: @escaping (ToySequence) -> Void
-    ) {
+    private func run(_ reply: GenerationReply, _ sequence: ToySequence, _ onToken: @escaping (ToySequence) -> Void) {
         let run = inference.start(sequence, onToken: onToken)
         reply.onEnd.append { inference.abort(run) }
     }
@@ -97,8 +92,7 @@ struct GenerationService {
         }
         reply.onEnd += [limit.cancel, { bootstrap.withdraw(room: room) }]
         let handOver = HandOver(
-            cache: sequence.cache, sender: partners.own, stores: stores(),
-            isSound: inference.otherWeights == nil)
+            cache: sequence.cache, sender: partners.own, stores: stores(), isSound: inference.otherWeights == nil)
         func fail(_ error: String) {
             log("ERROR \(error)")
             bootstrap.send(.text(error, status: .internalServerError), room: room)
@@ -139,19 +133,15 @@ struct GenerationService {
         send(HTTPClientRequest(.get, "\(server)/route?\(anyRank)", timeout: .seconds(5))) { _ in
             let url = "\(server)/kv?room=\(address.room)"
             send(.json(.post, url, session.json, timeout: settings.waitingTimeout)) { body in
-                guard let prompt = try? HandOver(json: JSONValue(parsing: body)),
-                    prompt.cache.isValid
+                guard let prompt = try? HandOver(json: JSONValue(parsing: body)), prompt.cache.isValid
                 else { return fail("the prompt cannot be read") }
                 guard prompt.isMet(from: stores()) else {
                     let (theirs, ours) = (prompt.stores.last ?? "none", stores().last ?? "none")
-                    return fail(
-                        "prefill is registered in the transfer store \(theirs), this decode in \(ours)"
-                    )
+                    return fail("prefill is registered in the transfer store \(theirs), this decode in \(ours)")
                 }
                 if let error = partners.meet(prompt.sender) { return fail(error) }
                 if !prompt.isSound { reply.rightTokens = 0 }
-                let sequence = ToySequence(
-                    continuing: prompt.cache, tokenLimit: reply.request.tokenLimit)
+                let sequence = ToySequence(continuing: prompt.cache, tokenLimit: reply.request.tokenLimit)
                 generate(reply, sequence)
             }
         }

@@ -7,9 +7,7 @@ import Glibc
 
 enum HostChecks {
     /// Why the collectives cannot start. Nil if they can.
-    static func refusal(
-        _ settings: EngineSettings, _ arguments: EngineArguments, on loop: Loop
-    ) -> String? {
+    static func refusal(_ settings: EngineSettings, _ arguments: EngineArguments, on loop: Loop) -> String? {
         let present = interfaceNames()
         for name in ["GLOO_SOCKET_IFNAME", "HCCL_SOCKET_IFNAME"] {
             guard let wanted = settings.interfaces[name] else {
@@ -23,8 +21,7 @@ enum HostChecks {
             }
         }
         for address in [settings.hostAddress, arguments.host].compactMap(\.self) {
-            guard (try? StreamListener(loop, on: Endpoint(host: address, port: 0)) { _ in }) != nil
-            else {
+            guard (try? StreamListener(loop, on: Endpoint(host: address, port: 0)) { _ in }) != nil else {
                 return "\(address) is not an address of this host"
             }
         }

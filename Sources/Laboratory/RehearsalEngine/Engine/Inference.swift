@@ -26,9 +26,7 @@ final class Inference {
     }
 
     /// Starts a sequence and returns the number of the run. `onToken` gets the sequence after every token.
-    func start(
-        _ sequence: ToySequence, onToken: @escaping (ToySequence) -> Void
-    ) -> Int {
+    func start(_ sequence: ToySequence, onToken: @escaping (ToySequence) -> Void) -> Int {
         lastRun += 1
         runs[lastRun] = Run(sequence: sequence, onToken: onToken)
         advance(lastRun)
@@ -42,8 +40,7 @@ final class Inference {
         fabric.scatter(.layer, work) { [weak self] outputs in
             guard let self, var run = runs[number] else { return }
             let change = otherWeights.map { Int32($0.utf8.fnv1a % 251) + 1 }
-            let isToken = run.sequence.finishLayer(
-                change.map { by in outputs.map { $0 &+ by } } ?? outputs)
+            let isToken = run.sequence.finishLayer(change.map { by in outputs.map { $0 &+ by } } ?? outputs)
             let tokenInterval = settings.tokenInterval + settings.batchTime * (runs.count - 1)
             if isToken, tokenInterval > .zero {
                 run.nextToken = loop.after(tokenInterval) { [weak self] in self?.advance(number) }

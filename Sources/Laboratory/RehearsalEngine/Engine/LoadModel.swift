@@ -62,10 +62,7 @@ final class LoadModel {
     private var isInRound = false
     var ranks: [RankLoad]
 
-    init(
-        _ loop: Loop, _ arguments: EngineArguments, _ settings: EngineSettings,
-        _ fabric: ForwardFabric
-    ) {
+    init(_ loop: Loop, _ arguments: EngineArguments, _ settings: EngineSettings, _ fabric: ForwardFabric) {
         self.loop = loop
         self.arguments = arguments
         self.settings = settings
@@ -136,8 +133,7 @@ final class LoadModel {
         wait(for: dies, reply, toBe: .computing) { [self] in
             let start = loop.now
             computeChunks(reply, tokens: reply.promptTokens) { [self] in
-                ranks[reply.rank].stageSeconds["prefill_forward", default: 0] += seconds(
-                    since: start)
+                ranks[reply.rank].stageSeconds["prefill_forward", default: 0] += seconds(since: start)
                 move(reply, to: nil)
                 dies.release(reply)
                 next()
@@ -182,8 +178,7 @@ final class LoadModel {
     }
 
     private func wait(
-        for resource: Resource, _ reply: GenerationReply, toBe stage: RequestStage,
-        then next: @escaping () -> Void
+        for resource: Resource, _ reply: GenerationReply, toBe stage: RequestStage, then next: @escaping () -> Void
     ) {
         let arrival = loop.now
         move(reply, to: .waiting)
@@ -194,9 +189,7 @@ final class LoadModel {
         }
     }
 
-    private func computeChunks(
-        _ reply: GenerationReply, tokens: Int, then next: @escaping () -> Void
-    ) {
+    private func computeChunks(_ reply: GenerationReply, tokens: Int, then next: @escaping () -> Void) {
         guard tokens > 0 else { return next() }
         let chunk = min(tokens, arguments.chunkTokens)
         passes.isOpen = false
@@ -214,8 +207,7 @@ final class LoadModel {
         }
     }
 
-    private func delay(_ reply: GenerationReply, by time: Duration, then next: @escaping () -> Void)
-    {
+    private func delay(_ reply: GenerationReply, by time: Duration, then next: @escaping () -> Void) {
         reply.onEnd.append(loop.after(time, next).cancel)
     }
 
@@ -270,8 +262,7 @@ final class LoadModel {
         let (shape, model) = (arguments.shape, "model_name=\"\(arguments.servedModelName)\"")
         var lines = node == 0 ? server.map { "\($0){\(model)} \($1)" } : []
         for tensor in 0..<shape.tensorParallel where shape.node(ofDevice: tensor) == node {
-            let (rank, place) = tensor.quotientAndRemainder(
-                dividingBy: shape.tensorParallel / ranks.count)
+            let (rank, place) = tensor.quotientAndRemainder(dividingBy: shape.tensorParallel / ranks.count)
             let own = ranks.count > 1 ? "dp_rank=\"\(rank)\"," : ""
             let labels = "\(own)\(model),pp_rank=\"0\",tp_rank=\"\(tensor)\""
             lines += ranks[rank].repeatedMetrics(labels: labels)

@@ -15,8 +15,7 @@ public enum KnownAnswer {
     ) -> String {
         let limit = max(1, maxTokens)
         guard let prefill else {
-            return Vocabulary.text(
-                of: run(ToySequence(prompt: prompt, tokenLimit: limit), on: decodeOrMixed).tokens)
+            return Vocabulary.text(of: run(ToySequence(prompt: prompt, tokenLimit: limit), on: decodeOrMixed).tokens)
         }
         let handedOver = run(ToySequence(prompt: prompt, tokenLimit: 1), on: prefill).cache
         let sequence = ToySequence(continuing: handedOver, tokenLimit: limit)

@@ -51,9 +51,7 @@ enum ToyModel {
     }
 
     /// The output of an expert for a token. It depends on the device that computed it.
-    static func expert(
-        _ expert: Int, layer: Int, on device: UInt64, _ input: Activation
-    ) -> Activation {
+    static func expert(_ expert: Int, layer: Int, on device: UInt64, _ input: Activation) -> Activation {
         let base = Hash.mix(Hash.mix(seed ^ 0x6D6F_6500, UInt64(layer)), UInt64(expert))
         var output = Activation.zero
         for row in 0..<Activation.scalarCount {

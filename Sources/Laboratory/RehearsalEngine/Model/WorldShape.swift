@@ -34,8 +34,7 @@ public struct WorldShape: Hashable, Sendable {
         pipelineParallel = try flags.size("--pp-size/--pipeline-parallel-size/--pp")
         dataParallel = try flags.size(
             flags.has("--attn-dp-size") ? "--attn-dp-size" : "--dp-size/--data-parallel-size/--dp")
-        attentionContextParallel = try flags.size(
-            "--attn-cp-size/--attention-context-parallel-size")
+        attentionContextParallel = try flags.size("--attn-cp-size/--attention-context-parallel-size")
         let experts = try flags.size("--ep-size/--expert-parallel-size/--ep")
         // DeepEP's all-to-all uses the whole tensor parallel group.
         expertParallel = try flags.text("--moe-a2a-backend") == "deepep" ? tensorParallel : experts
@@ -43,16 +42,13 @@ public struct WorldShape: Hashable, Sendable {
         guard deviceCount.isMultiple(of: nodes.count) else {
             throw .check("tp_size * pp_size must be divisible by number of nodes")
         }
-        guard tensorParallel.isMultiple(of: expertParallel),
-            ToyModel.expertCount.isMultiple(of: expertParallel)
-        else {
+        guard tensorParallel.isMultiple(of: expertParallel), ToyModel.expertCount.isMultiple(of: expertParallel) else {
             throw .check(
                 "ep_size (\(expertParallel)) must divide tp_size (\(tensorParallel)) "
                     + "and the \(ToyModel.expertCount) experts")
         }
         guard pipelineParallel <= ToyModel.layerCount else {
-            throw .check(
-                "pp_size (\(pipelineParallel)) is more than the \(ToyModel.layerCount) layers")
+            throw .check("pp_size (\(pipelineParallel)) is more than the \(ToyModel.layerCount) layers")
         }
     }
 
@@ -69,8 +65,7 @@ public struct WorldShape: Hashable, Sendable {
     /// The device that holds an expert of a layer.
     func holder(ofExpert expert: Int, layer: Int) -> Int {
         let expertRank = expert / (ToyModel.expertCount / expertParallel)
-        return stage(ofLayer: layer) * tensorParallel
-            + expertRank * (tensorParallel / expertParallel)
+        return stage(ofLayer: layer) * tensorParallel + expertRank * (tensorParallel / expertParallel)
     }
 
     /// The device that owns a token position in a layer. It selects the experts and adds up their results.

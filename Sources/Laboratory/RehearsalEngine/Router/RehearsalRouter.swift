@@ -33,8 +33,7 @@ public final class RehearsalRouter {
     ///   - exit: called once with the exit code, when the process must end.
     /// - Throws: ``ArgumentError`` with the exit code of the router.
     public init(
-        _ loop: Loop, argv: [String], output: @escaping (String) -> Void,
-        exit: @escaping (Int32) -> Void
+        _ loop: Loop, argv: [String], output: @escaping (String) -> Void, exit: @escaping (Int32) -> Void
     ) throws {
         self.loop = loop
         arguments = try RouterArguments(parsing: argv)
@@ -94,8 +93,7 @@ public final class RehearsalRouter {
         tick += 1
         for worker in workers.all
         where !worker.isBeingChecked && (isRound || !worker.hasBeenHealthy) {
-            guard worker.hasBeenHealthy || loop.now - worker.addedAt < arguments.startupTimeout
-            else {
+            guard worker.hasBeenHealthy || loop.now - worker.addedAt < arguments.startupTimeout else {
                 log("worker \(worker.address.url) never came up, dropped")
                 workers.remove(worker)
                 continue
@@ -154,8 +152,7 @@ public final class RehearsalRouter {
         guard isReady, !isDraining else {
             metrics?.count(.serviceUnavailable, errorCode: "")
             return .json(
-                ["status": "not ready", "reason": "insufficient healthy workers"],
-                status: .serviceUnavailable)
+                ["status": "not ready", "reason": "insufficient healthy workers"], status: .serviceUnavailable)
         }
         return .json([
             "status": "ready", "healthy_workers": JSONValue(healthy),
@@ -178,19 +175,15 @@ public final class RehearsalRouter {
         guard let body = try? JSONValue(parsing: request.body), let url = body["url"]?.stringValue,
             let kind = WorkerKind(rawValue: body["worker_type"]?.stringValue ?? "regular"),
             let address = try? WorkerAddress(
-                kind, url: url,
-                bootstrapPort: body["bootstrap_port"]?.integerValue.flatMap(
-                    UInt16.init(exactly:)))
+                kind, url: url, bootstrapPort: body["bootstrap_port"]?.integerValue.flatMap(UInt16.init(exactly:)))
         else { return .text("url and worker_type are needed\n", status: .badRequest) }
         guard let worker = workers.add(address, at: loop.now) else {
-            return .json(
-                ["status": "failed", "message": "worker already exists"], status: .accepted)
+            return .json(["status": "failed", "message": "worker already exists"], status: .accepted)
         }
         log("worker \(address.url) added")
         check(worker)
         return .json(
-            ["status": "accepted", "worker_id": .string(worker.id), "url": .string(address.url)],
-            status: .accepted)
+            ["status": "accepted", "worker_id": .string(worker.id), "url": .string(address.url)], status: .accepted)
     }
 
     private func worker(_ id: String, _ method: HTTPMethod) -> HTTPResponse {
@@ -205,8 +198,7 @@ public final class RehearsalRouter {
 
     /// Forwards a request that any engine can answer.
     private func forward(_ path: String, _ responder: HTTPResponder) {
-        guard
-            let worker = workers.next(.decode) ?? workers.next(.regular) ?? workers.next(.prefill)
+        guard let worker = workers.next(.decode) ?? workers.next(.regular) ?? workers.next(.prefill)
         else { return responder.respond(.text("", status: .serviceUnavailable)) }
         client.send(HTTPClientRequest(.get, worker.address.url + path)) { result in
             switch result {

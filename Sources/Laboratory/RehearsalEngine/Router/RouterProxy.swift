@@ -58,9 +58,7 @@ final class RouterProxy {
         calls = workers.map { ($0, send(document, to: $0, router)) }
     }
 
-    private func send(_ document: JSONValue, to worker: RouterWorker, _ router: RehearsalRouter)
-        -> HTTPCall
-    {
+    private func send(_ document: JSONValue, to worker: RouterWorker, _ router: RehearsalRouter) -> HTTPCall {
         worker.load += 1
         let request = HTTPClientRequest.json(
             .post, worker.address.url + path, document, timeout: router.arguments.requestTimeout)

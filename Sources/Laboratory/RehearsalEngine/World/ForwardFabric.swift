@@ -69,21 +69,16 @@ final class ForwardFabric {
         }
         guard frame.kind == .outputs else {
             return compute(frame.kind, work) { [send] outputs in
-                send(
-                    RankFrame(.outputs, tag: frame.tag, outputs.map { DeviceWork(value: $0) }), rank
-                )
+                send(RankFrame(.outputs, tag: frame.tag, outputs.map { DeviceWork(value: $0) }), rank)
             }
         }
-        guard let request = waiting.removeValue(forKey: frame.tag), request.count == work.count
-        else {
+        guard let request = waiting.removeValue(forKey: frame.tag), request.count == work.count else {
             return onRefusal("the results of node rank \(rank) do not match its tokens")
         }
         request.completion(work.map(\.value))
     }
 
-    private func ask(
-        _ rank: Int, _ kind: RankFrame.Kind, _ work: [DeviceWork], completion: @escaping Completion
-    ) {
+    private func ask(_ rank: Int, _ kind: RankFrame.Kind, _ work: [DeviceWork], completion: @escaping Completion) {
         guard !isClosed else { return }
         guard rank != nodeRank else { return compute(kind, work, completion: completion) }
         lastTag &+= 1
@@ -91,9 +86,7 @@ final class ForwardFabric {
         send(RankFrame(kind, tag: lastTag, work), rank)
     }
 
-    private func compute(
-        _ kind: RankFrame.Kind, _ work: [DeviceWork], completion: @escaping Completion
-    ) {
+    private func compute(_ kind: RankFrame.Kind, _ work: [DeviceWork], completion: @escaping Completion) {
         guard !isWedged else { return }
         guard schedulers.isOpen else {
             return schedulers.pass { [weak self] in
@@ -101,8 +94,7 @@ final class ForwardFabric {
             }
         }
         if let device = work.first(where: { shape.node(ofDevice: $0.device) != nodeRank })?.device {
-            return onRefusal(
-                "device rank \(device) was asked of node rank \(nodeRank), which does not hold it")
+            return onRefusal("device rank \(device) was asked of node rank \(nodeRank), which does not hold it")
         }
         guard kind == .layer else { return completion(work.map { $0.expertOutput(marks) }) }
         let choices = work.map { ToyModel.route($0.value, layer: $0.layer) }
@@ -111,10 +103,8 @@ final class ForwardFabric {
         }
         scatter(.experts, calls) { [marks] results in
             let outputs = work.enumerated().map { index, token in
-                let own = results.dropFirst(index * ToyModel.expertsPerToken).prefix(
-                    ToyModel.expertsPerToken)
-                return ToyModel.combine(
-                    token.value, choices[index], Array(own), owner: marks[token.device])
+                let own = results.dropFirst(index * ToyModel.expertsPerToken).prefix(ToyModel.expertsPerToken)
+                return ToyModel.combine(token.value, choices[index], Array(own), owner: marks[token.device])
             }
             completion(outputs)
         }

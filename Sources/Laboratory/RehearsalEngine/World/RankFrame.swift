@@ -45,13 +45,11 @@ struct RankFrame: Hashable, Sendable {
         var frames: [RankFrame] = []
         while buffer.count >= headerCount {
             let length = buffer.number(at: 8)
-            guard buffer.starts(with: magic), let kind = Kind(rawValue: buffer[4]),
-                (4...payloadLimit).contains(length)
+            guard buffer.starts(with: magic), let kind = Kind(rawValue: buffer[4]), (4...payloadLimit).contains(length)
             else { return nil }
             guard buffer.count >= headerCount + length else { break }
             let payload = Array(buffer[headerCount...].prefix(length).dropFirst(4))
-            frames.append(
-                RankFrame(kind: kind, tag: UInt32(buffer.number(at: 12)), payload: payload))
+            frames.append(RankFrame(kind: kind, tag: UInt32(buffer.number(at: 12)), payload: payload))
             buffer.removeFirst(headerCount + length)
         }
         return frames
@@ -93,11 +91,9 @@ extension RankFrame {
     var work: [DeviceWork]? {
         guard payload.count.isMultiple(of: Self.tokenBytes) else { return nil }
         let work = stride(from: 0, to: payload.count, by: Self.tokenBytes).map { start in
-            let numbers = stride(from: start, to: start + Self.tokenBytes, by: 4).map(
-                payload.number)
+            let numbers = stride(from: start, to: start + Self.tokenBytes, by: 4).map(payload.number)
             let value = Activation(numbers[3...].map { Int32(truncatingIfNeeded: $0) })
-            return DeviceWork(
-                device: numbers[0], layer: numbers[1], expert: numbers[2], value: value)
+            return DeviceWork(device: numbers[0], layer: numbers[1], expert: numbers[2], value: value)
         }
         let isValid = work.allSatisfy {
             $0.layer < ToyModel.layerCount && $0.expert < ToyModel.expertCount

@@ -174,9 +174,7 @@ final class WorldMeeting {
         else { return }
         adopt(link, rank: rank)
         link.send(
-            RankMessage(
-                type: .hello, text: arguments.shape.sizes, nodeRank: arguments.nodeRank,
-                addresses: [own]))
+            RankMessage(type: .hello, text: arguments.shape.sizes, nodeRank: arguments.nodeRank, addresses: [own]))
     }
 
     // MARK: - Connected ranks

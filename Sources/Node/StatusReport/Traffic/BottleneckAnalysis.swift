@@ -1,4 +1,5 @@
-// Finds the stage that limits the speed of a deployment, and says what would help. Deploy/Guide/slow.md lists the rules.
+// Finds the stage that limits the speed of a deployment, and says what would help. Deploy/Guide/slow.md lists the
+// rules.
 
 import Base
 import Profiles
@@ -21,23 +22,19 @@ struct BottleneckAnalysis {
     var bottleneck: Bottleneck {
         let window = MetricsWindow.length.wholeSeconds
         if chain.isIdle {
-            return Bottleneck(
-                kind: .idle, sentence: "The engines have answered no request in the last \(window)."
-            )
+            return Bottleneck(kind: .idle, sentence: "The engines have answered no request in the last \(window).")
         }
         if firstTokenExcess > max(1, tokenExcess) { return lateFirstToken }
         if tokenExcess > 1 {
             let count = Int(chain.link(.decode).requests.rounded())
-            return found(
-                .decode, .decode, "Generating is slow at a concurrency of \(count)", add(.decode))
+            return found(.decode, .decode, "Generating is slow at a concurrency of \(count)", add(.decode))
         }
         let isStalled = chain.decode[.firstTokens] == 0 && chain.decode[.awaitingCache] > 1
         if evidence.isEmpty || isStalled {
             let finding = "The engines have requests, but began no answer in the last \(window)"
             return found(.unknown, nil, finding, "see `glm-agent status`")
         }
-        let isCompared =
-            tokenExcess > 0 || targets.timeToFirstTokenSeconds != nil && firstTokenExcess > 0
+        let isCompared = tokenExcess > 0 || targets.timeToFirstTokenSeconds != nil && firstTokenExcess > 0
         let finding = isCompared ? "The targets are met" : "Requests hardly wait"
         return found(.targetsMet, nil, finding, hasLayout ? nil : "nothing needs to change")
     }
@@ -84,14 +81,11 @@ struct BottleneckAnalysis {
     private var isCacheFull: Bool {
         let decode = chain.decode
         let oneRequest = decode[.cacheUsage].per(decode[.running] + decode[.awaitingCache]) ?? 0
-        return decode[.retractions] > 0
-            || decode.meanCacheUsage + oneRequest > Self.usableCacheShare
+        return decode[.retractions] > 0 || decode.meanCacheUsage + oneRequest > Self.usableCacheShare
     }
 
     private var lateFirstToken: Bottleneck {
-        if targets.timeToFirstTokenSeconds != nil,
-            secondsInStages * 2 < figures.timeToFirstTokenSeconds ?? 0
-        {
+        if targets.timeToFirstTokenSeconds != nil, secondsInStages * 2 < figures.timeToFirstTokenSeconds ?? 0 {
             return found(
                 .unknown, nil, "The stages explain only \(timeText(seconds: secondsInStages))",
                 "check that the clients stream, and that --tokenizer-worker-num is large enough")
@@ -110,15 +104,13 @@ struct BottleneckAnalysis {
         default:
             let percent = Int((chain.decode.meanCacheUsage * 100).rounded())
             let role = chain.isMixed ? "the engines" : "decode"
-            let finding =
-                "Requests wait \(time) for room in \(role), whose cache is \(percent) % full"
+            let finding = "Requests wait \(time) for room in \(role), whose cache is \(percent) % full"
             // A larger cache means larger batches, which would make slow tokens even slower.
             if tokenExcess > 1 { return found(.decode, stage, finding, add(.decode)) }
             return isCacheFull
                 ? found(.memory, stage, finding, "give \(role) a larger --mem-fraction-static")
                 : found(
-                    .decode, stage, finding,
-                    (add(.decode).map { "\($0), or " } ?? "") + "raise --max-running-requests")
+                    .decode, stage, finding, (add(.decode).map { "\($0), or " } ?? "") + "raise --max-running-requests")
         }
     }
 
@@ -126,8 +118,7 @@ struct BottleneckAnalysis {
 
     private func add(_ role: Role) -> String? {
         guard role == .prefill ? chain.isPrefillSaturated : chain.isDecodeSaturated else {
-            return
-                "more nodes would not help, because some have room; compare the groups with `glm-agent top`"
+            return "more nodes would not help, because some have room; compare the groups with `glm-agent top`"
         }
         return hasLayout ? nil : chain.isMixed ? "add nodes" : "add \(role) nodes"
     }
@@ -157,11 +148,8 @@ extension TrafficStatus.Bottleneck {
     init?(lacking groups: [GroupMetrics]) {
         let roles = Set(groups.filter { $0.metrics != nil }.map(\.role))
         for group in groups {
-            guard let reason = group.missing, reason != .notServing || !roles.contains(group.role)
-            else { continue }
-            self.init(
-                kind: .unknown,
-                sentence: "The speed of \(group.name) is not known, because \(reason).")
+            guard let reason = group.missing, reason != .notServing || !roles.contains(group.role) else { continue }
+            self.init(kind: .unknown, sentence: "The speed of \(group.name) is not known, because \(reason).")
             return
         }
         return nil

@@ -1,6 +1,6 @@
 // Finds the numbers of groups that would answer the most requests. A role that passes 3 requests per second at a
-// utilization of 50 % has a capacity of 6. Its capacity grows with its groups, and the smaller capacity of the roles
-// is that of the cluster. Deploy/Guide/slow.md has the model and its limits.
+// utilization of 50 % has a capacity of 6. Its capacity grows with its groups, and the smaller capacity of the roles is
+// that of the cluster. Deploy/Guide/slow.md has the model and its limits.
 
 import Base
 import ClusterState
@@ -51,17 +51,14 @@ struct LayoutAdvisor {
                 role: role, groups: count, utilization: utilization.figure,
                 groupRequestsPerSecond: (rate / utilization / Double(count)).figure)
         }
-        let usage = roles.map { "\($0.role) is \(percent($0.utilization)) busy" }
-            .joined(separator: " and ")
+        let usage = roles.map { "\($0.role) is \(percent($0.utilization)) busy" }.joined(separator: " and ")
         guard roles.contains(where: { $0.utilization >= Self.busy }) else {
             let reason = "\(usage), so this traffic does not show the limit of a group"
             return Advice(roles: roles, sentence: "No layout is advised: \(reason).")
         }
         guard let best = bestLayout(roles) else {
             let finding = "No other layout on these nodes gains more than \(percent(noise))"
-            return Advice(
-                roles: roles,
-                sentence: "\(finding): \(usage). More capacity needs more nodes.")
+            return Advice(roles: roles, sentence: "\(finding): \(usage). More capacity needs more nodes.")
         }
         return advice(best, roles, usage: usage)
     }
@@ -82,8 +79,7 @@ struct LayoutAdvisor {
         if kind == .unknown { return "the cause of the delay is not known" }
         if chain.prefill[.prefillSeconds] == 0 { return "the engines report no time for prompts" }
         if abs(chain.prefill[.requests] / rate - 1) > 2 * noise {
-            return
-                "prefill and decode end different numbers of requests, so the traffic is not steady"
+            return "prefill and decode end different numbers of requests, so the traffic is not steady"
         }
         return nil
     }
@@ -107,9 +103,7 @@ struct LayoutAdvisor {
     /// The share in use of what limits a batch: the cache, the number of running requests, or the time per token.
     private func decodeUtilization(groups: Int) -> Double {
         let (prefill, decode) = (chain.prefill, chain.decode)
-        if let target = timePerTokenTarget, decode.figures.timePerTokenSeconds ?? 0 > target,
-            chain.isDecodeSaturated
-        {
+        if let target = timePerTokenTarget, decode.figures.timePerTokenSeconds ?? 0 > target, chain.isDecodeSaturated {
             return 1
         }
         let queue = Self.longQueue * Double(max(1, decode.caches))
@@ -155,8 +149,7 @@ struct LayoutAdvisor {
 
     private func advice(_ best: Layout, _ roles: [Advice.Capacity], usage: String) -> Advice {
         let counts = roles.map { ($0.role, best[$0.role] ?? $0.groups) }
-        let command =
-            "glm-agent scale " + counts.map { "\($0)=\($1)" }.joined(separator: " ")
+        let command = "glm-agent scale " + counts.map { "\($0)=\($1)" }.joined(separator: " ")
         let layout = counts.map { "\($1) \($0)" }.joined(separator: " and ")
         let gain = roles.gain(of: best)
         let (now, then) = (rate / roles.highestUtilization, rate * roles.capacity(of: best))
@@ -172,9 +165,7 @@ struct LayoutAdvisor {
             sentences.append("Decode gets larger batches, so slower tokens may reduce the gain.")
         }
         if spares(best) == 0, spares(roles.present) != 0 { sentences.append("No spare remains.") }
-        return Advice(
-            roles: roles, gain: gain.figure, command: command,
-            sentence: sentences.joined(separator: " "))
+        return Advice(roles: roles, gain: gain.figure, command: command, sentence: sentences.joined(separator: " "))
     }
 
     private func percent(_ share: Double) -> String { "\(Int((share * 100).rounded())) %" }

@@ -66,17 +66,13 @@ struct RequestChain {
 
     /// Times are divided by the number of user requests. The schedulers' counts would include the agent's probes.
     func link(_ stage: TrafficStatus.Stage) -> TrafficStatus.Link {
-        func link(_ title: String, _ requests: Double, _ seconds: Double, per rate: Double)
-            -> TrafficStatus.Link
-        {
-            TrafficStatus.Link(
-                stage: stage, title: title, requests: requests.figure, seconds: seconds.per(rate))
+        func link(_ title: String, _ requests: Double, _ seconds: Double, per rate: Double) -> TrafficStatus.Link {
+            TrafficStatus.Link(stage: stage, title: title, requests: requests.figure, seconds: seconds.per(rate))
         }
         let prompts = prefill[isMixed ? .firstTokens : .requests]
         switch stage {
         case .prefillQueue:
-            return link(
-                "waiting for prefill", prefill[.queued], prefill[.queueSeconds], per: prompts)
+            return link("waiting for prefill", prefill[.queued], prefill[.queueSeconds], per: prompts)
         // The gauges of the next two stages are set only at the end of a batch, so their means would be wrong.
         case .prefill:
             let seconds = prefill[.prefillSeconds]
@@ -88,11 +84,9 @@ struct RequestChain {
             return link("sending the cache", requests, seconds, per: prompts)
         case .decodeQueue:
             let seconds = decode[.roomMilliseconds] / 1000 + decode[.queueSeconds]
-            return link(
-                "waiting for room in decode", decode.waiting, seconds, per: decode[.firstTokens])
+            return link("waiting for room in decode", decode.waiting, seconds, per: decode[.firstTokens])
         case .decode:
-            return link(
-                "generating", decode[.running], decode[.tokenGapSeconds], per: decode[.requests])
+            return link("generating", decode[.running], decode[.tokenGapSeconds], per: decode[.requests])
         }
     }
 }
@@ -124,8 +118,7 @@ extension TrafficStatus {
 
 extension TrafficStatus.Group {
     fileprivate init(_ group: GroupMetrics, isIdle: Bool) {
-        self.init(
-            name: group.name.name, role: group.role, missing: group.missing?.description)
+        self.init(name: group.name.name, role: group.role, missing: group.missing?.description)
         guard var metrics = group.metrics else { return }
         cacheUsage = metrics.meanCacheUsage
         if isIdle { metrics = EngineMetrics() }

@@ -16,13 +16,11 @@ extension StatusReport {
             return nil
         }
         let groups = planned.map {
-            GroupMetrics(
-                name: $0.name, role: $0.role, result: metrics(of: state.record(of: $0.name)))
+            GroupMetrics(name: $0.name, role: $0.role, result: metrics(of: state.record(of: $0.name)))
         }
         let published = state.deployment?.profile.published
         let targets = TrafficStatus.Targets(
-            timeToFirstTokenSeconds: published?.ttftSeconds,
-            timePerTokenSeconds: published?.tpotSeconds)
+            timeToFirstTokenSeconds: published?.ttftSeconds, timePerTokenSeconds: published?.tpotSeconds)
         return TrafficStatus(groups, targets: targets, advisor: advisor(groups))
     }
 
@@ -35,8 +33,7 @@ extension StatusReport {
         return LayoutAdvisor(
             groups: groups, runningLimit: limit.flatMap { Int($0) },
             timePerTokenTarget: profile.published?.tpotSeconds,
-            obstacle: rollout != nil
-                ? .change : state.isFallback ? .fallback : profile.router == nil ? .noRouter : nil
+            obstacle: rollout != nil ? .change : state.isFallback ? .fallback : profile.router == nil ? .noRouter : nil
         ) { layout in
             var scaled = deployment
             scaled.profile = profile.scaled(to: layout)

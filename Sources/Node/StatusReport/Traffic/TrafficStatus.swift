@@ -1,5 +1,5 @@
-// The part of the status that shows how fast the cluster answers and where requests wait. Deploy/Guide/slow.md explains the
-// figures.
+// The part of the status that shows how fast the cluster answers and where requests wait. Deploy/Guide/slow.md explains
+// the figures.
 
 public import Base
 
@@ -99,8 +99,8 @@ public struct TrafficStatus: Codable, Hashable, Sendable {
         public var sentence: String
     }
 
-    /// The figures that were published for the deployment. A figure is nil if it was not published, or if no group
-    /// has metrics.
+    /// The figures that were published for the deployment. A figure is nil if it was not published, or if no group has
+    /// metrics.
     public struct Targets: Codable, Hashable, Sendable {
         public var timeToFirstTokenSeconds: Double?
         public var timePerTokenSeconds: Double?

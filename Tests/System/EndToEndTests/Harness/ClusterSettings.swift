@@ -1,5 +1,5 @@
-// The settings of a test's cluster, and the configuration files of its nodes. Times are short
-// because nothing real is loaded. Everything else is as in production.
+// The settings of a test's cluster, and the configuration files of its nodes. Times are short because nothing real is
+// loaded. Everything else is as in production.
 
 import Base
 import EventLoop
@@ -39,8 +39,7 @@ struct ClusterSettings {
     var timing: [String: String] = [:]
     /// The text of a profile file that replaces the published profile.
     var profileFile: String?
-    /// `check`, a map that accepts findings, or `off` for engines that count as real on hosts
-    /// without dies.
+    /// `check`, a map that accepts findings, or `off` for engines that count as real on hosts without dies.
     var launchGate = "check"
     var preflight = "off"
     var hostTuning = "off"
@@ -50,8 +49,7 @@ struct ClusterSettings {
     var memfabric: String?
     /// The transfer store runs in its own process. Only an old MemFabric uses it, so that is the default then.
     var hasOwnStore = false
-    /// The directory with the tools and files of each node, by position; `/` for nodes beyond the
-    /// list.
+    /// The directory with the tools and files of each node, by position; `/` for nodes beyond the list.
     var hostRoots: [String] = []
 }
 
@@ -91,11 +89,8 @@ extension ClusterSettings {
         let timing = Self.usualTiming.merging(timing) { $1 }.lines(indentation: "  ")
         var usual = Self.usualEnvironment
         usual["GLM_REHEARSAL_MEMFABRIC"] = memfabric ?? (hasOwnStore ? "1.0.8" : nil)
-        let environment = usual.merging(environment) { $1 }
-            .mapValues { "\"\($0)\"" }.lines(indentation: "    ")
-        let profile =
-            profileFile == nil
-            ? "profile: \(topology.rawValue)" : "profile_file: \(directory)/profile.yaml"
+        let environment = usual.merging(environment) { $1 }.mapValues { "\"\($0)\"" }.lines(indentation: "    ")
+        let profile = profileFile == nil ? "profile: \(topology.rawValue)" : "profile_file: \(directory)/profile.yaml"
         let place = nodes.firstIndex(of: node) ?? 0
         let root = hostRoots.indices.contains(place) ? hostRoots[place] : "/"
         return """
@@ -115,7 +110,8 @@ extension ClusterSettings {
             host_root: \(root)
             timing:
             \(timing)overrides:
-            \(topology.hasRouter ? "  router: {host: \"{address}\"}\n" : "")\(hasOwnStore ? "  store: {process: standalone}\n" : "")  environment:
+            \(topology.hasRouter ? "  router: {host: \"{address}\"}\n" : "")\
+            \(hasOwnStore ? "  store: {process: standalone}\n" : "")  environment:
             \(environment)
             """
     }

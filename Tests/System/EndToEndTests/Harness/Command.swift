@@ -1,5 +1,5 @@
-// The program as an operator runs it. Each command is a process of its own that writes its output
-// to files. So the output of a command that follows a log can be read while it runs.
+// The program as an operator runs it. Each command is a process of its own that writes its output to files. So the
+// output of a command that follows a log can be read while it runs.
 
 import Base
 import EventLoop

@@ -1,5 +1,5 @@
-// The answers that a deployment must give. Their sizes come from the published command lines, as
-// `glm-agent render` prints them. Their addresses come from the committed plan.
+// The answers that a deployment must give. Their sizes come from the published command lines, as `glm-agent render`
+// prints them. Their addresses come from the committed plan.
 
 import Base
 import RehearsalEngine
@@ -26,9 +26,7 @@ struct KnownAnswers {
         var prefills: [WorldShape?] = []
         var writers: [WorldShape] = []
         for group in try JSONValue(parsing: text).elements("groups")
-        where !["router", "store"].contains(group.text("role"))
-            && !without.contains(group.text("name"))
-        {
+        where !["router", "store"].contains(group.text("role")) && !without.contains(group.text("name")) {
             let addresses = group.elements("ranks").map { $0.text("address") }
             let shard = shards.first {
                 $0.text("role") == group.text("role") && $0.number("node_rank") == 0
@@ -40,9 +38,7 @@ struct KnownAnswers {
         try cluster.check(!writers.isEmpty, "the plan has nothing that writes: \(text)")
         all = (prefills.isEmpty ? [nil] : prefills).flatMap { prefill in
             writers.map {
-                KnownAnswer.expected(
-                    prompt: knownPrompt, maxTokens: knownLength, prefill: prefill, decodeOrMixed: $0
-                )
+                KnownAnswer.expected(prompt: knownPrompt, maxTokens: knownLength, prefill: prefill, decodeOrMixed: $0)
             }
         }
     }

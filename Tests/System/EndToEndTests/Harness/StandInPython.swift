@@ -1,6 +1,5 @@
-// A replacement for a Python with SGLang, which the agent takes for a real one. Engines are
-// rehearsal engines. The benchmark records its arguments and writes a prepared result. The router
-// can be missing.
+// A replacement for a Python with SGLang, which the agent takes for a real one. Engines are rehearsal engines. The
+// benchmark records its arguments and writes a prepared result. The router can be missing.
 
 import EventLoop
 
@@ -71,8 +70,7 @@ struct StandInPython {
     var benchmarkArguments: [String] { words(of: "arguments") }
 
     private func words(of file: String) -> [String] {
-        let text = String(
-            decoding: (try? Files.read("\(directory)/\(file)")) ?? [], as: UTF8.self)
+        let text = String(decoding: (try? Files.read("\(directory)/\(file)")) ?? [], as: UTF8.self)
         return text.split(separator: "\n").map(String.init)
     }
 

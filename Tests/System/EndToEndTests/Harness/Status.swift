@@ -66,9 +66,7 @@ struct Status {
             name: "router", generation: router.number("generation"), state: router.text("state"),
             why: router.text("why"), url: router.text("url"),
             ranks: [
-                Rank(
-                    rank: 0, node: router.text("node"), state: router.text("state"), pid: pid,
-                    why: router.text("why"))
+                Rank(rank: 0, node: router.text("node"), state: router.text("state"), pid: pid, why: router.text("why"))
             ])
     }
 

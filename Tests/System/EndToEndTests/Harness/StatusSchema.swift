@@ -1,5 +1,5 @@
-// A JSON Schema validator for the keywords that Protocols/status.schema.json uses. Every status
-// that a test reads is validated. Protocols/check_status.py checks the patterns.
+// A JSON Schema validator for the keywords that Protocols/status.schema.json uses. Every status that a test reads is
+// validated. Protocols/check_status.py checks the patterns.
 
 import Base
 import EventLoop
@@ -17,9 +17,7 @@ struct StatusSchema {
         violations(of: document, root, at: "$")
     }
 
-    private func violations(
-        of value: JSONValue, _ schema: JSONValue, at path: String
-    ) -> [String] {
+    private func violations(of value: JSONValue, _ schema: JSONValue, at path: String) -> [String] {
         if let reference = schema["$ref"]?.stringValue {
             let name = String(reference.split(separator: "/").last ?? "")
             guard let target = root["$defs"]?[name] else { return ["\(path): no \(reference)"] }
@@ -38,17 +36,13 @@ struct StatusSchema {
                 return ["\(path): \(value.compact) is no \(names.joined(separator: " or "))"]
             }
         }
-        if let minimum = schema["minimum"]?.numberValue, let number = value.numberValue,
-            number < minimum
-        {
+        if let minimum = schema["minimum"]?.numberValue, let number = value.numberValue, number < minimum {
             return ["\(path): \(number) is below \(minimum)"]
         }
         return members(of: value, schema, at: path) + elements(of: value, schema, at: path)
     }
 
-    private func members(
-        of value: JSONValue, _ schema: JSONValue, at path: String
-    ) -> [String] {
+    private func members(of value: JSONValue, _ schema: JSONValue, at path: String) -> [String] {
         guard let members = value.objectValue else { return [] }
         let names = Set(members.map(\.name))
         var found = (schema["required"]?.arrayValue ?? []).compactMap(\.stringValue)
@@ -63,9 +57,7 @@ struct StatusSchema {
         return found
     }
 
-    private func elements(
-        of value: JSONValue, _ schema: JSONValue, at path: String
-    ) -> [String] {
+    private func elements(of value: JSONValue, _ schema: JSONValue, at path: String) -> [String] {
         guard let elements = value.arrayValue, let items = schema["items"] else { return [] }
         return elements.enumerated().flatMap { index, element in
             violations(of: element, items, at: "\(path)[\(index)]")

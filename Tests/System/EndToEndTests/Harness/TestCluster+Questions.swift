@@ -1,5 +1,4 @@
-// Functions by which a test reads the status, events and completions of its cluster, or waits for
-// something.
+// Functions by which a test reads the status, events and completions of its cluster, or waits for something.
 
 import Base
 import EventLoop
@@ -20,16 +19,15 @@ extension TestCluster {
         let code = try command.exitCode()
         guard code != 4 else { return nil }
         let status = try validStatus(JSONValue(parsing: command.output))
-        let isWanted =
-            status.json["ready"] == true && status.json["service"]?["cause"] != "fallback"
+        let isWanted = status.json["ready"] == true && status.json["service"]?["cause"] != "fallback"
         guard code == (isWanted ? 0 : 3) else {
             throw TestFailure("status gave \(code), reasons: \(status.reasons)")
         }
         return status
     }
 
-    /// The same status from the agent's socket. A poll must not start a process, because that would keep the processors busy.
-    /// For the same reason, only the last status of a wait is checked against the schema.
+    /// The same status from the agent's socket. A poll must not start a process, because that would keep the processors
+    /// busy. For the same reason, only the last status of a wait is checked against the schema.
     private func polledStatus(_ node: TestNode) throws -> Status? {
         var request = HTTPClientRequest(.get, "http://agent/v1/status", timeout: timeout)
         request.unixSocketPath = node.socket
@@ -46,8 +44,7 @@ extension TestCluster {
             "order": order.json, "node": member.name.json,
             "address": (address ?? member.address).json,
         ]
-        var request = HTTPClientRequest.json(
-            .post, "http://agent/v1/members", body, timeout: timeout)
+        var request = HTTPClientRequest.json(.post, "http://agent/v1/members", body, timeout: timeout)
         request.unixSocketPath = node.socket
         let response = try HTTPClient.sendAndWait(request)
         return (response.status == .ok ? 0 : 1, response.bodyText)
@@ -56,8 +53,7 @@ extension TestCluster {
     /// Lets the agent apply all that is agreed, because a test often acts on one node and then asks another one.
     /// Some tests have no leader, so the result does not matter.
     func catchUp(_ node: TestNode) {
-        var request = HTTPClientRequest(
-            .get, "http://agent/v1/status?confirmed=true", timeout: .seconds(2))
+        var request = HTTPClientRequest(.get, "http://agent/v1/status?confirmed=true", timeout: .seconds(2))
         request.unixSocketPath = node.socket
         _ = try? HTTPClient.sendAndWait(request)
     }
@@ -75,13 +71,10 @@ extension TestCluster {
         return status
     }
 
-    /// Waits until the status of a node meets the condition, and returns it. Without a node, it
-    /// asks the first one that has an agent.
+    /// Waits until the status of a node meets the condition, and returns it. Without a node, it asks the first one that
+    /// has an agent.
     @discardableResult
-    func wait(
-        for what: String, on node: TestNode? = nil,
-        until condition: (Status) throws -> Bool
-    ) throws -> Status {
+    func wait(for what: String, on node: TestNode? = nil, until condition: (Status) throws -> Bool) throws -> Status {
         let deadline = loop.now + timeout
         guard let asked = node ?? nodes.first(where: { agents[$0] != nil }) else {
             throw TestFailure("no agent runs")
@@ -105,9 +98,7 @@ extension TestCluster {
     }
 
     /// Waits until another condition holds.
-    func wait(
-        for what: String, until condition: () throws -> Bool
-    ) throws {
+    func wait(for what: String, until condition: () throws -> Bool) throws {
         let deadline = loop.now + timeout
         while try !condition() {
             guard loop.now < deadline else { throw TestFailure("not within \(timeout): \(what)") }
@@ -128,8 +119,7 @@ extension TestCluster {
     func injectFault(_ fault: String, into node: TestNode) throws {
         let port = try status(node).groups.first?.url.split(separator: ":").last ?? "0"
         let url = "http://\(node.address):\(port)/rehearsal/fault"
-        let answer = try HTTPClient.sendAndWait(
-            .json(.post, url, ["fault": .string(fault)], timeout: timeout))
+        let answer = try HTTPClient.sendAndWait(.json(.post, url, ["fault": .string(fault)], timeout: timeout))
         try check(answer.status == .ok, "\(fault): HTTP \(answer.status)")
     }
 
@@ -173,8 +163,7 @@ extension TestCluster {
     func checkAnswers(_ status: Status, _ known: KnownAnswers, times: Int = 2) throws {
         for _ in 0..<times {
             let answer = complete(status)
-            try check(
-                known.all.contains(answer), "the answer is \"\(answer)\", not of \(known.all)")
+            try check(known.all.contains(answer), "the answer is \"\(answer)\", not of \(known.all)")
         }
     }
 
@@ -205,9 +194,7 @@ extension TestCluster {
                 parts.append("== \(shard.name) on \(node.name)\n\(tail(log, 8))")
             }
         }
-        if let first = nodes.first(where: { agents[$0] != nil }),
-            let asked = try? ask(first, ["events"])
-        {
+        if let first = nodes.first(where: { agents[$0] != nil }), let asked = try? ask(first, ["events"]) {
             parts.append("== events\n\(asked.output)")
         }
         return parts.joined(separator: "\n")

@@ -1,5 +1,5 @@
-// A cluster of real agents. Each is a child process of the tests and has an address that no other
-// test uses. After the test, every started process is ended, and the test fails if one is left.
+// A cluster of real agents. Each is a child process of the tests and has an address that no other test uses. After the
+// test, every started process is ended, and the test fails if one is left.
 
 import Base
 import EventLoop
@@ -43,9 +43,7 @@ final class TestCluster {
         self.directory = directory
         let network = Self.nextNetwork()
         nodes = (1...settings.topology.nodeCount + settings.spares).map {
-            TestNode(
-                name: "node-\($0)", address: "\(network).\($0)",
-                directory: "\(directory)/node-\($0)")
+            TestNode(name: "node-\($0)", address: "\(network).\($0)", directory: "\(directory)/node-\($0)")
         }
         for node in nodes {
             try Files.makeDirectories(node.directory, permissions: 0o700)
@@ -67,8 +65,8 @@ final class TestCluster {
         return String(cString: made)
     }
 
-    /// Suites that run at the same time have different lanes (Tests/Support/suites.py). Without a lane, the
-    /// network depends on the process number.
+    /// Suites that run at the same time have different lanes (Tests/Support/suites.py). Without a lane, the network
+    /// depends on the process number.
     private static func nextNetwork() -> String {
         let number = networkCount.withLock { count in
             count += 1
@@ -89,9 +87,7 @@ final class TestCluster {
     }
 
     /// Starts the agent of a node, with additional environment variables.
-    func start(
-        _ node: TestNode, environment: [String: String] = [:], program: String = Command.program
-    ) throws {
+    func start(_ node: TestNode, environment: [String: String] = [:], program: String = Command.program) throws {
         let log = try OpenFile(node.log, .append, permissions: 0o600)
         var words = environment.map { "\($0.key)=\($0.value)" }.sorted()
         if settings.engine == "rehearsal", settings.hostRoots.isEmpty {
@@ -161,8 +157,7 @@ final class TestCluster {
     /// Starts the program with these arguments.
     func begin(_ words: [String]) throws -> Command {
         commandCount += 1
-        let command = try Command(
-            loop, words, outputTo: "\(directory)/command-\(commandCount)")
+        let command = try Command(loop, words, outputTo: "\(directory)/command-\(commandCount)")
         commands.append(command)
         return command
     }
@@ -182,8 +177,7 @@ final class TestCluster {
         let stamp = "GLM_AGENT_STATE=\(directory)/"
         return ProcessTable().entries.filter { process in
             guard process.processID != getpid(), !process.hasEnded else { return false }
-            return process.isGiven("\(directory)/")
-                || process.environment.contains { "\($0)/".hasPrefix(stamp) }
+            return process.isGiven("\(directory)/") || process.environment.contains { "\($0)/".hasPrefix(stamp) }
         }
     }
 

@@ -1,5 +1,4 @@
-// The operator's configuration file: its meaning, and that every mistake in it is reported with its
-// line.
+// The operator's configuration file: its meaning, and that every mistake in it is reported with its line.
 
 import Ascend
 import Base
@@ -80,9 +79,7 @@ import YAML
         #expect(configuration.deployment.profile.yaml.contains(" date: "))
     }
 
-    @Test func `a misspelt name causes a warning, in the configuration file and in an own profile`()
-        throws
-    {
+    @Test func `a misspelt name causes a warning, in the configuration file and in an own profile`() throws {
         let own = "profile: mine\nextends: [\(Self.profile)]\nhost: {governor: perfomance}\n"
         let configuration = try parse(
             Self.smallest.replacing("profile: \(Self.profile)", with: "profile_file: mine.yaml")
@@ -92,8 +89,7 @@ import YAML
             configuration.warnings.map(\.description) == [
                 "/etc/x/agent.yaml:7:17: overrides.environment.TASK_QUEUE_ENABEL: "
                     + "\"TASK_QUEUE_ENABEL\" is not known; did you mean \"TASK_QUEUE_ENABLE\"?",
-                "/etc/x/mine.yaml:3:18: host.governor: \"perfomance\" is not known; "
-                    + "did you mean \"performance\"?",
+                "/etc/x/mine.yaml:3:18: host.governor: \"perfomance\" is not known; " + "did you mean \"performance\"?",
             ])
         #expect(try parse(Self.smallest).warnings.isEmpty)
     }
@@ -102,8 +98,7 @@ import YAML
         let pods = { (second: String) in
             Self.smallest.replacing(
                 "nodes: [10.0.0.1, 10.0.0.2]",
-                with: "nodes: [{address: 10.0.0.1, super_pod: 7}, "
-                    + "{address: 10.0.0.2, super_pod: \(second)}]")
+                with: "nodes: [{address: 10.0.0.1, super_pod: 7}, " + "{address: 10.0.0.2, super_pod: \(second)}]")
         }
         #expect(try parse(pods("7")).nodes.map(\.superPod) == ["7", "7"])
         let told = complaints(pods("8"))
@@ -143,13 +138,10 @@ import YAML
         #expect(configuration.hostTuning == .off)
         #expect(configuration.ascendEnvironment == .inherit)
         #expect(!configuration.deployment.policy.hasPreflight)
-        #expect(
-            configuration.deployment.policy.launchGate == .off
-                && configuration.hostRoot == "/srv/pretend")
+        #expect(configuration.deployment.policy.launchGate == .off && configuration.hostRoot == "/srv/pretend")
         #expect(configuration.deployment.policy.timing.loadLimit == .seconds(7200))
         #expect(
-            configuration.deployment.policy.timing.backoff
-                == Backoff(initial: .milliseconds(500), limit: .seconds(60)))
+            configuration.deployment.policy.timing.backoff == Backoff(initial: .milliseconds(500), limit: .seconds(60)))
         #expect(configuration.deployment.policy.timing.restartBudget == 3)
         #expect(configuration.deployment.policy.timing.stableView == .seconds(2))
         #expect(configuration.deployment.policy.timing.canaryInterval == nil)
@@ -161,21 +153,16 @@ import YAML
         #expect("\(found)".contains("timing.stable_view: expected a duration from 100ms"))
     }
 
-    @Test func `the tokens are compared between the nodes, and the status does not show them`()
-        throws
-    {
+    @Test func `the tokens are compared between the nodes, and the status does not show them`() throws {
         let hash = String(repeating: "a", count: 64)
         let values = try ["read", "change"].map { role in
             let access = "access: {tokens: [{name: ci, role: \(role), sha256: \(hash)}]}\n"
-            return try #require(
-                parse(Self.smallest + access).settings.first { $0.name == "access.tokens" }
-            ).value
+            return try #require(parse(Self.smallest + access).settings.first { $0.name == "access.tokens" }).value
         }
         #expect(values[0] != values[1] && !values[0].contains("aaaaaaaa"))
     }
 
-    @Test func `the file of a node that joins may name fewer nodes than the profile needs`() throws
-    {
+    @Test func `the file of a node that joins may name fewer nodes than the profile needs`() throws {
         #expect(try !parse(Self.smallest).joins)
         let one = Self.smallest.replacing(", 10.0.0.2", with: "")
         #expect(!complaints(one).isEmpty)
@@ -197,19 +184,12 @@ import YAML
     @Test(arguments: [
         ("{always: true}", LaunchGateMode.check(accepting: [], always: true)),
         ("{always: false}", .check(accepting: [])),
-        (
-            "{accept: [{check: 13}], always: true}",
-            .check(accepting: [AcceptedFinding(check: .settings)], always: true)
-        ),
+        ("{accept: [{check: 13}], always: true}", .check(accepting: [AcceptedFinding(check: .settings)], always: true)),
     ])
-    func `the launch gate can also be enabled for an operator's own engine command`(
-        text: String, mode: LaunchGateMode
-    )
+    func `the launch gate can also be enabled for an operator's own engine command`(text: String, mode: LaunchGateMode)
         throws
     {
-        #expect(
-            try parse(Self.smallest + "launch_gate: \(text)\n").deployment.policy.launchGate == mode
-        )
+        #expect(try parse(Self.smallest + "launch_gate: \(text)\n").deployment.policy.launchGate == mode)
     }
 
     @Test func `the HTTP listener can be switched off`() throws {
@@ -257,39 +237,21 @@ import YAML
         ("/data/glm", "/data/glm\nengine: {image: a, command: [b]}", "either command or image"),
         ("/data/glm", "/data/glm\nengine: {image: --rm}", "expected the name of an image"),
         ("/data/glm", "/data/glm\nengine: {image: a, mounts: [b]}", "expected an absolute path"),
-        (
-            "/data/glm", "/data/glm\nengine: {command: []}",
-            "engine.command: expected at least one word"
-        ),
-        (
-            "/data/glm", "/data/glm\npeer_port: 0",
-            "6:12: peer_port: expected an integer from 1 to 65535"
-        ),
-        (
-            "/data/glm", "/data/glm\nhttp_listen: localhost",
-            "6:14: http_listen: expected ADDRESS:PORT"
-        ),
+        ("/data/glm", "/data/glm\nengine: {command: []}", "engine.command: expected at least one word"),
+        ("/data/glm", "/data/glm\npeer_port: 0", "6:12: peer_port: expected an integer from 1 to 65535"),
+        ("/data/glm", "/data/glm\nhttp_listen: localhost", "6:14: http_listen: expected ADDRESS:PORT"),
         ("/data/glm", "/data/glm\nhost_tuning: aply", "did you mean \"apply\"?"),
         ("/data/glm", "/data/glm\nlaunch_gate: chek", "did you mean \"check\"?"),
         ("/data/glm", "/data/glm\nlaunch_gate: {accept: [{check: 17}]}", "from 1 to 16"),
         ("/data/glm", "/data/glm\nlaunch_gate: {accept: [{node: a}]}", "check"),
-        (
-            "/data/glm", "/data/glm\nlaunch_gate: {accept: [{check: 8, node: nobody}]}",
-            "there is no node"
-        ),
-        (
-            "/data/glm", "/data/glm\nlaunch_gate: {accept: [{check: 8, die: 3}]}",
-            "expected node together with die"
-        ),
+        ("/data/glm", "/data/glm\nlaunch_gate: {accept: [{check: 8, node: nobody}]}", "there is no node"),
+        ("/data/glm", "/data/glm\nlaunch_gate: {accept: [{check: 8, die: 3}]}", "expected node together with die"),
         ("/data/glm", "/data/glm\nlaunch_gate: {accpt: []}", "accpt"),
         ("/data/glm", "/data/glm\nlaunch_gate: {always: perhaps}", "launch_gate.always"),
         ("/data/glm", "/data/glm\nlaunch_gate: {}", "accept"),
         ("/data/glm", "/data/glm\nhost_root: pretend", "path"),
         ("/data/glm", "/data/glm\nprofile_file: p", "profile_file: expected either"),
-        (
-            "/data/glm", "/data/glm\ntiming: {backoff_limit: 1s}",
-            "expected backoff_limit to be at least"
-        ),
+        ("/data/glm", "/data/glm\ntiming: {backoff_limit: 1s}", "expected backoff_limit to be at least"),
         ("/data/glm", "/data/glm\ntiming: {load_limit: 5}", "expected a duration such as"),
         ("/data/glm", "/data/glm\noverrides: {cards: 3}", "overrides.cards: unknown field"),
     ])
@@ -328,9 +290,7 @@ import YAML
     }
 
     @Test(arguments: [FileReadError.Kind.missing, .forbidden, .other])
-    func `a suggestion to create the secret file appears only if the file is missing`(
-        kind: FileReadError.Kind
-    ) {
+    func `a suggestion to create the secret file appears only if the file is missing`(kind: FileReadError.Kind) {
         let error = #expect(throws: ConfigurationError.self) {
             try AgentConfiguration.parse(Self.smallest, file: "/etc/x/agent.yaml") {
                 path throws(FileReadError) in
@@ -358,17 +318,11 @@ import YAML
     @Test func `a missing secret file does not hide other mistakes`() throws {
         let text = Self.smallest + "http_listen: 192.0.2.1:1\n"
         #expect(complaints(text, files: [:]).count == 1)
-        let rest = try AgentConfiguration.parse(text, file: "/etc/x/agent.yaml", needsSecret: false)
-        {
+        let rest = try AgentConfiguration.parse(text, file: "/etc/x/agent.yaml", needsSecret: false) {
             path throws(FileReadError) in throw FileReadError(path: path, reason: "No such file")
         }
         let found = rest.check(on: OwnNodeTests.host).errors.map(\.description)
-        #expect(
-            found.count == 1
-                && found[0].contains(
-                    "http_listen: this host does not have the "
-                        + "address")
-        )
+        #expect(found.count == 1 && found[0].contains("http_listen: this host does not have the " + "address"))
     }
 
     @Test(arguments: [
@@ -396,9 +350,7 @@ import YAML
         ),
         ("state_directory: /proc/state", "state_directory: /proc belongs to the kernel"),
     ])
-    func `the check command also reports obstacles that the agent would meet later`(
-        line: String, expected: String
-    )
+    func `the check command also reports obstacles that the agent would meet later`(line: String, expected: String)
         throws
     {
         let configuration = try parse(Self.smallest + "engine: rehearsal\n" + line + "\n")
@@ -419,9 +371,7 @@ import YAML
         "engine: {command: [env]}\noverrides: {arguments: {--api-key: a}}",
         "engine: {image: sglang, docker_options: [--env=HF_TOKEN=a]}",
     ])
-    func `the check command warns about a secret that the process list would show`(lines: String)
-        throws
-    {
+    func `the check command warns about a secret that the process list would show`(lines: String) throws {
         let found = try parse(Self.smallest + lines + "\n").check(on: OwnNodeTests.host).warnings
         #expect(found.contains { $0.description.contains("`ps` shows a secret") }, "\(found)")
     }
@@ -441,13 +391,10 @@ import YAML
     @Test func `the check command warns if the host lacks something that SGLang needs`() throws {
         let configuration = try parse(Self.smallest + "host_root: /tmp\n")
         let found = configuration.check(on: OwnNodeTests.host).warnings.map(\.description)
-        #expect(
-            found.contains { $0.contains("engine: there is no npu-smi on this host") }, "\(found)")
+        #expect(found.contains { $0.contains("engine: there is no npu-smi on this host") }, "\(found)")
         #expect(
             found.contains {
-                $0.contains(
-                    "the profile needs these shell files, but they are "
-                        + "missing on this host: /usr")
+                $0.contains("the profile needs these shell files, but they are " + "missing on this host: /usr")
             })
     }
 
@@ -471,14 +418,12 @@ import YAML
     }
 
     @Test func `the example configuration file is valid`() throws {
-        let repository = #filePath.split(separator: "/Tests/").dropLast().joined(
-            separator: "/Tests/")
+        let repository = #filePath.split(separator: "/Tests/").dropLast().joined(separator: "/Tests/")
         let example = try readConfigurationFile("\(repository)/Deploy/agent.yaml")
         let text = String(decoding: example.bytes, as: UTF8.self)
         let configuration = try parse(text)
         #expect(configuration.nodes.count == 4)
-        // The lines that are commented out are valid too. An alternative follows the line that it
-        // replaces.
+        // The lines that are commented out are valid too. An alternative follows the line that it replaces.
         let alternatives = ["# profile_file", "# engine: {"]
         let everything = text.split(separator: "\n").compactMap { line -> String? in
             let isField = line.firstMatch(of: /^# {1,11}[a-zA-Z_-]+:( |$)/) != nil
@@ -500,8 +445,7 @@ import YAML
 
     private func configuration(_ nodes: String, _ more: String = "") throws -> AgentConfiguration {
         try AgentConfiguration.parse(
-            AgentConfigurationTests.smallest
-                .replacing("[10.0.0.1, 10.0.0.2]", with: nodes) + more, file: "agent.yaml"
+            AgentConfigurationTests.smallest.replacing("[10.0.0.1, 10.0.0.2]", with: nodes) + more, file: "agent.yaml"
         ) { _ throws(FileReadError) in ConfigurationFile(AgentConfigurationTests.secretText) }
     }
 
@@ -512,20 +456,15 @@ import YAML
     }
 
     @Test func `the configuration file can set this node and its interface`() throws {
-        let own = try configuration("[127.0.0.1, 127.0.0.2]", "node: 127.0.0.2\n")
-            .findOwnNode(on: Self.host)
+        let own = try configuration("[127.0.0.1, 127.0.0.2]", "node: 127.0.0.2\n").findOwnNode(on: Self.host)
         #expect(own.node.address == "127.0.0.2")
         #expect(own.interface == "lo")
-        let named = try configuration("[10.0.0.1, 10.0.0.2]", "interface: bond0\n")
-            .findOwnNode(on: Self.host)
+        let named = try configuration("[10.0.0.1, 10.0.0.2]", "interface: bond0\n").findOwnNode(on: Self.host)
         #expect(named.interface == "bond0")
     }
 
     @Test(arguments: [
-        (
-            "[10.0.0.8, 10.0.0.9]",
-            "none of the configured nodes has an address of this host (10.0.0.2)"
-        ),
+        ("[10.0.0.8, 10.0.0.9]", "none of the configured nodes has an address of this host (10.0.0.2)"),
         ("[127.0.0.1, 127.0.0.2]", "several configured nodes have addresses of this host"),
     ])
     func `if no node or several nodes match this host, the error names the field`(

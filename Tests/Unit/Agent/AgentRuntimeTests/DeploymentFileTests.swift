@@ -38,8 +38,7 @@ import YAML
         let other = "profile: glm-5.1-w4a8-2p1d-48p-in128k-out1k-prefix90-50ms\nmodel_path: /w\n"
         let changes = try read(other + "overrides: {environment: {RISKY: '1'}}").deployment
             .changes(from: read(Self.smallest).deployment).map(\.setting)
-        #expect(
-            changes.first == "profile" && changes.contains { $0.hasSuffix(".RISKY") }, "\(changes)")
+        #expect(changes.first == "profile" && changes.contains { $0.hasSuffix(".RISKY") }, "\(changes)")
         #expect(!changes.contains { $0.contains("arguments") }, "\(changes)")
     }
 
@@ -60,8 +59,7 @@ import YAML
         "api_key_file: /k", "fallback_return: manual", "fallback: [\(mixed)]\n" + secrets,
         "fallback: [{profile: ours, extends: [\(mixed)]}]\noverrides: {source: []}",
     ])
-    func `the printed file has the same deployment, and names the profile`(settings: String) throws
-    {
+    func `the printed file has the same deployment, and names the profile`(settings: String) throws {
         let deployment = try read(Self.smallest + settings).deployment
         #expect(try read(deployment.file.text).deployment == deployment)
         #expect(deployment.file["profile"]?.scalarText == Self.name)
@@ -69,8 +67,7 @@ import YAML
     }
 
     @Test func `an override for all roles is printed once`() throws {
-        let file = try read(Self.smallest + "overrides: {arguments: {--served-model-name: mine}}")
-            .deployment.file
+        let file = try read(Self.smallest + "overrides: {arguments: {--served-model-name: mine}}").deployment.file
         #expect(file["overrides"]?.members?.map(\.name) == ["arguments"])
     }
 
@@ -88,9 +85,7 @@ import YAML
         #expect(try read(deployment.file.text).deployment == deployment)
     }
 
-    @Test func `a hidden secret keeps the value that is in force, and is an error elsewhere`()
-        throws
-    {
+    @Test func `a hidden secret keeps the value that is in force, and is an error elsewhere`() throws {
         let deployment = try read(Self.smallest + Self.secrets).deployment
         let text = deployment.file.masked().text
         for secret in ["first", "second", "third", "fourth"] { #expect(!text.contains(secret)) }

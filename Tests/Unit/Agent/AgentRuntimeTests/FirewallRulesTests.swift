@@ -10,8 +10,7 @@ import Testing
 @Suite struct FirewallRulesTests {
     private func ports(_ text: String) throws -> PortSet { PortSet(try PortRange.list(text)) }
 
-    @Test func `whole ranges are closed, except the service, the agent and other programs`() throws
-    {
+    @Test func `whole ranges are closed, except the service, the agent and other programs`() throws {
         let rules = FirewallRules(
             nodes: ["10.0.0.1", "fd00::2"].compactMap(NumericAddress.init),
             revoked: ["10.0.0.3"].compactMap(NumericAddress.init), trusted: ["10.0.0.0/24"],
@@ -24,7 +23,9 @@ import Testing
         let expected: [String] = [
             "iif lo accept",
             "ip saddr { 10.0.0.3 } tcp dport { 6688,7000,17600,40001 } \(reset)",
-            "ip saddr { 10.0.0.3 } tcp dport { 5000-5006,6688,7000,15000-22221,22223-29999,32768-60999 } \(new) \(reset)",
+            """
+            ip saddr { 10.0.0.3 } tcp dport { 5000-5006,6688,7000,15000-22221,22223-29999,32768-60999 } \(new) \(reset)
+            """,
             "ip saddr { 10.0.0.1 } accept", "ip6 saddr { fd00::2 } accept",
             "ip saddr 10.0.0.0/24 accept", "tcp dport { 7000,40001 } \(reset)",
             "tcp dport { 5000-5006,7000,15000-17599,17601-22221,22223-29999,32768-60999 } \(new) \(reset)",

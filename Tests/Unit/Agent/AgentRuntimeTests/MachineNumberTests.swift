@@ -1,5 +1,4 @@
-// How an agent identifies its machine, and what it does with a state directory from another
-// machine.
+// How an agent identifies its machine, and what it does with a state directory from another machine.
 
 import Base
 import EventLoop
@@ -75,16 +74,12 @@ import Testing
         let loop = try Loop()
         defer { loop.close() }
         let configuration = try AgentConfiguration.load("\(root)/agent/agent.yaml")
-        _ = try Agent(
-            loop, configuration, version: "test", host: .current(),
-            environment: [:])
+        _ = try Agent(loop, configuration, version: "test", host: .current(), environment: [:])
         let text = try Files.read("\(root)/agent/consensus/identity")
         return try #require(JSONValue(parsing: text)["id"]?.stringValue)
     }
 
-    @Test func `an agent gives a state directory a new id only if it comes from another machine`()
-        throws
-    {
+    @Test func `an agent gives a state directory a new id only if it comes from another machine`() throws {
         try withRoot { root in
             let text = """
                 cluster: glm

@@ -29,8 +29,7 @@ let timeout = Duration.seconds(90)
     init() throws {
         loop = try Loop()
         node = try PretendNode()
-        examiner = NodeExaminer(
-            loop, root: HostRoot(node.directory), environment: node.environment)
+        examiner = NodeExaminer(loop, root: HostRoot(node.directory), environment: node.environment)
     }
 
     private func shard(
@@ -46,9 +45,7 @@ let timeout = Duration.seconds(90)
     }
 
     private func plan(_ shards: [ShardOfPlan], _ engine: EngineKind = .sglang) -> HostPlan {
-        HostPlan(
-            engine: engine, modelPath: "/data/glm-5.1", python: "python3", sources: [],
-            shards: shards)
+        HostPlan(engine: engine, modelPath: "/data/glm-5.1", python: "python3", sources: [], shards: shards)
     }
 
     private func ports(_ stage: ShardOfPlan.Stage) throws -> [PlannedPort] {
@@ -57,9 +54,7 @@ let timeout = Duration.seconds(90)
 
     private func allPorts(_ shard: ShardOfPlan) throws -> [PlannedPort] {
         var found: NodeExamination?
-        examiner.examine(
-            plan([shard]), at: endpoint.host, stateDirectory: node.directory
-        ) { found = $0 }
+        examiner.examine(plan([shard]), at: endpoint.host, stateDirectory: node.directory) { found = $0 }
         #expect(loop.run(within: timeout) { found != nil })
         let told = try #require(found)
         #expect(told.address == endpoint.host)
@@ -67,9 +62,7 @@ let timeout = Duration.seconds(90)
     }
 
     @Test(arguments: [ShardOfPlan.Stage.planned, .waitsForPorts])
-    func `a process on the port of a shard that does not run is named`(
-        stage: ShardOfPlan.Stage
-    ) throws {
+    func `a process on the port of a shard that does not run is named`(stage: ShardOfPlan.Stage) throws {
         let nonMember = try StreamListener(loop, on: endpoint) { $0.close() }
         defer { nonMember.close() }
         let found = try ports(stage)
@@ -96,9 +89,7 @@ let timeout = Duration.seconds(90)
         #expect(try ports(.begun).map(\.state) == [.own])
     }
 
-    @Test func `in each port range that an engine searches, the node listens on one free port`()
-        throws
-    {
+    @Test func `in each port range that an engine searches, the node listens on one free port`() throws {
         let range = try #require(PortRange(first: 23000, last: 23003))
         let hccl = SearchedPorts(range, by: "decode-0 HCCL")
         let planned = shard(searched: [hccl, hccl])
@@ -130,8 +121,7 @@ let timeout = Duration.seconds(90)
     @Test func `the node listens on planned ports until the slowest node has answered`() throws {
         let configuration = NodeConfiguration(
             cluster: "c", version: "1", local: NodeID("node-1"), interface: "lo", nodes: [],
-            deployment: Deployment(
-                profile: ProfileCatalog.published[0], modelPath: "", engine: .rehearsal))
+            deployment: Deployment(profile: ProfileCatalog.published[0], modelPath: "", engine: .rehearsal))
         #expect(NodeExaminer.listenLimit == configuration.examinationTimeout + .seconds(30))
         let listeners = PlannedListeners(loop, limit: .milliseconds(300))
         let begin = loop.now
@@ -147,10 +137,8 @@ let timeout = Duration.seconds(90)
         #expect(HostSetting.wanted(by: plan([plain, plain], .sglang)) == [reserved])
         #expect(HostSetting.wanted(by: plan([plain], .rehearsal)).isEmpty)
         #expect(HostSetting.wanted(by: plan([shard()], .sglang)).isEmpty)
-        let tuned = shard(
-            host: Planning.HostTuning(sysctl: [], governor: "performance"), reserved: [range])
+        let tuned = shard(host: Planning.HostTuning(sysctl: [], governor: "performance"), reserved: [range])
         #expect(
-            HostSetting.wanted(by: plan([plain, tuned, tuned], .rehearsal))
-                == [.governor("performance"), reserved])
+            HostSetting.wanted(by: plan([plain, tuned, tuned], .rehearsal)) == [.governor("performance"), reserved])
     }
 }

@@ -55,8 +55,7 @@ import YAML
     }
 
     /// The expected signatures come from the module `hmac` of Python.
-    @Test func `the host selects the format, and each service gets its body and signature`() throws
-    {
+    @Test func `the host selects the format, and each service gets its body and signature`() throws {
         let event = Notice(kind: "lost", time: time, text: "<at>\n&")
         let message = WebhookMessage(cluster: "c", sender: NodeID("a"), events: [event])
         let start = #"glm-agent: cluster c\n2023-11-14T22:13:20.123Z lost: "#
@@ -70,12 +69,14 @@ import YAML
         let requests = webhooks.map { $0.request(message, at: time) }
         let bodies = [
             #"{"text":"\#(start)&lt;at&gt; &amp;","mrkdwn":false}"#,
-            #"{"msg_type":"text","content":{"text":"\#(start)< at> &"},"timestamp":"1700000000","sign":"q6Oev4Wrs23QSZVkmQVsgFJ6N6asqz82R5NA5r3kxD0="}"#,
+            #"""
+            {"msg_type":"text","content":{"text":"\#(start)< at> \#
+            &"},"timestamp":"1700000000","sign":"q6Oev4Wrs23QSZVkmQVsgFJ6N6asqz82R5NA5r3kxD0="}
+            """#,
             #"{"msgtype":"text","text":{"content":"\#(start)<at> &"}}"#,
         ]
         #expect(requests.map { String(decoding: $0.body, as: UTF8.self) } == bodies)
-        let query =
-            "t=1&timestamp=1700000000123&sign=h1vcFV1EpUOfGSaDiG%2FpLPzLgwqmp94MAuEo1DSx7ZU%3D"
+        let query = "t=1&timestamp=1700000000123&sign=h1vcFV1EpUOfGSaDiG%2FpLPzLgwqmp94MAuEo1DSx7ZU%3D"
         #expect(requests.last?.url == "https://oapi.dingtalk.com/x?\(query)")
     }
 

@@ -10,8 +10,7 @@ import Testing
         ["--max-lora-rank", "8", "16"], ["HCCL_BUFFSIZE", "1200", "-1"],
     ])
     func `another number needs another preflight`(words: [String]) {
-        #expect(
-            Preflights.lasting([words[0], words[1]]) != Preflights.lasting([words[0], words[2]]))
+        #expect(Preflights.lasting([words[0], words[1]]) != Preflights.lasting([words[0], words[2]]))
     }
 
     @Test(arguments: [
@@ -21,7 +20,6 @@ import Testing
         ["ASCEND_MF_STORE_URL", "tcp://10.0.0.1:24670", "tcp://10.0.0.2:24670"],
     ])
     func `another address, port or rank needs no other preflight`(words: [String]) {
-        #expect(
-            Preflights.lasting([words[0], words[1]]) == Preflights.lasting([words[0], words[2]]))
+        #expect(Preflights.lasting([words[0], words[1]]) == Preflights.lasting([words[0], words[2]]))
     }
 }

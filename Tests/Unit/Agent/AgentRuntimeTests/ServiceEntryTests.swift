@@ -13,36 +13,28 @@ import YAML
     private static let mixed = "glm-5.1-w4a8-16p-in3k5-out1k5-50ms"
     private static let all = "endpoint: 10.0.0.100:6688\napi_key_file: /k\nfallback: [\(mixed)]\n"
 
-    private func parse(_ text: String, nodes: Int = 6) throws(ConfigurationError)
-        -> AgentConfiguration
-    {
+    private func parse(_ text: String, nodes: Int = 6) throws(ConfigurationError) -> AgentConfiguration {
         let addresses = (1...nodes).map { "10.0.0.\($0)" }.joined(separator: ", ")
         return try AgentConfiguration.parse(
             "cluster: glm\nnodes: [\(addresses)]\n\(text)", file: "agent.yaml", needsSecret: false,
             reading: readConfigurationFile)
     }
 
-    private func read(_ settings: String, _ profile: String = pair) throws(ConfigurationError)
-        -> Deployment
-    {
+    private func read(_ settings: String, _ profile: String = pair) throws(ConfigurationError) -> Deployment {
         try parse("profile: \(profile)\nmodel_path: /w\n\(settings)").deployment
     }
 
     /// For example `2 on 0.0.0.0:6688, engines on 8000 8001`.
     private func entry(_ profile: Profile) -> String {
         let routers = profile.router.map { "\($0.groups) on \($0.host):\($0.port)" } ?? "none"
-        return "\(routers), engines on "
-            + profile.roles.map { "\($0.ports.http)" }.joined(separator: " ")
+        return "\(routers), engines on " + profile.roles.map { "\($0.ports.http)" }.joined(separator: " ")
     }
 
     @Test(arguments: [
         (pair, "endpoint: 10.0.0.100:6688", "2 on 0.0.0.0:6688, engines on 8000 8001"),
         (pair, "endpoint: 10.0.0.100:8000", "2 on 0.0.0.0:8000, engines on 8002 8001"),
         (pair, "endpoint: balancer:29000", "2 on {address}:29000, engines on 8000 8001"),
-        (
-            pair, "endpoint: balancer\ngroups: {router: 3}",
-            "3 on {address}:6688, engines on 8000 8001"
-        ),
+        (pair, "endpoint: balancer\ngroups: {router: 3}", "3 on {address}:6688, engines on 8000 8001"),
         (pair, "api_key_file: /k", "1 on 127.0.0.1:6688, engines on 8000 8001"),
         (mixed, "", "none, engines on 6688"),
         (mixed, "endpoint: 10.0.0.100:6688", "2 on 0.0.0.0:6688, engines on 6689"),
@@ -60,9 +52,7 @@ import YAML
 
     @Test func `the metrics of the router leave the port of the endpoint`() throws {
         let router = try read("endpoint: balancer:29000").profile.router
-        #expect(
-            router?.metricsPort == 29001 && router?.arguments.number(["--prometheus-port"]) == 29001
-        )
+        #expect(router?.metricsPort == 29001 && router?.arguments.number(["--prometheus-port"]) == 29001)
     }
 
     @Test func `a cluster of one node has one router`() throws {
@@ -123,8 +113,7 @@ import YAML
         all, "fallback: [\(mixed), \(mixed)]\n",
         all + "overrides: {roles: {prefill: {environment: {A: 1}}, decode: {environment: {A: 1}}}}",
     ])
-    func `a deployment prints and is allowed, also while its fallback runs`(settings: String) throws
-    {
+    func `a deployment prints and is allowed, also while its fallback runs`(settings: String) throws {
         let own = try read(settings)
         var running = own
         running.profile = running.fallbacks.removeFirst()
@@ -142,14 +131,11 @@ import YAML
     func `a node objects to a key file or a fallback that its file does not allow`(
         settings: String, entry: String
     ) throws {
-        let refusal = try Allowance(own: read("")).refusal(
-            to: read(settings), on: NodeID("a"))
+        let refusal = try Allowance(own: read("")).refusal(to: read(settings), on: NodeID("a"))
         #expect(refusal?.text.contains("`\(entry)`") == true)
     }
 
-    @Test func `an order can choose a former deployment only while it runs or is a safe rollback`()
-        throws
-    {
+    @Test func `an order can choose a former deployment only while it runs or is a safe rollback`() throws {
         let (open, own) = (try read(""), try read("api_key_file: /k"))
         var old = own
         old.modelPath = "/elsewhere/weights"
@@ -170,10 +156,8 @@ import YAML
     }
 
     @Test func `a fallback with another model name causes a warning`() throws {
-        let own =
-            "{profile: ours, extends: [\(Self.mixed)], roles: {mixed: {arguments: {--served-model-name: other}}}}"
-        let warnings = try parse("profile: \(Self.pair)\nmodel_path: /w\nfallback: [\(own)]")
-            .warnings
+        let own = "{profile: ours, extends: [\(Self.mixed)], roles: {mixed: {arguments: {--served-model-name: other}}}}"
+        let warnings = try parse("profile: \(Self.pair)\nmodel_path: /w\nfallback: [\(own)]").warnings
         #expect(warnings.contains { $0.message.contains("the model name other") })
     }
 
@@ -182,16 +166,13 @@ import YAML
         version: String, isRefused: Bool
     ) throws {
         let profile = try read("overrides: {arguments: {--api-key: k}}").profile
-        let (decode, version) = (
-            try #require(profile.role(.decode)), try #require(Version(version))
-        )
+        let (decode, version) = (try #require(profile.role(.decode)), try #require(Version(version)))
         #expect(((try? profile.translated(decode, for: version)) == nil) == isRefused)
     }
 
     @Test func `a rendered script reads the key from its file`() throws {
         let profile = try read("api_key_file: /k").profile
-        let plan = try profile.plan(
-            on: (1...4).map { Candidate(node: NodeID("n\($0)"), address: "10.0.0.\($0)") })
+        let plan = try profile.plan(on: (1...4).map { Candidate(node: NodeID("n\($0)"), address: "10.0.0.\($0)") })
         let rendered = try RenderedPlan(profile: profile, modelPath: "/w", plan: plan) { _ in "eth0"
         }
         #expect(rendered.routerScript?.text.contains("--api-key \"$(cat /k)\"") == true)

@@ -38,9 +38,7 @@ import YAML
     }
 
     @Test(arguments: ["above/etc/agent.yaml", "own.yaml", "above/etc", "above", ""])
-    func `a file that everybody can write or replace is refused, with the remedy`(name: String)
-        throws
-    {
+    func `a file that everybody can write or replace is refused, with the remedy`(name: String) throws {
         let text = try refusal(after: 0o777, of: name)
         #expect(text.contains("run: chmod go-w ROOT" + (name.isEmpty ? "" : "/\(name)")))
     }

@@ -23,8 +23,7 @@ import WireProtocol
     func `every route refuses a lower role, and nothing reaches the node`(role: AccessRole) throws {
         let bench = try ControlBench(as: role)
         let more = ["get /v1/doctor?preflight=1 change", "get /healthz?confirmed=true view"]
-        for words in (bench.server.routes + more).map({ $0.split(separator: " ").map(String.init) })
-        {
+        for words in (bench.server.routes + more).map({ $0.split(separator: " ").map(String.init) }) {
             guard role < (try #require(AccessRole(rawValue: words[2]))) else { continue }
             let response = try bench.send(words[0] == "get" ? .get : .post, words[1])
             #expect(response.status == .forbidden, "\(words)")
@@ -111,9 +110,7 @@ import WireProtocol
         }
     }
 
-    @Test func `an order without a command of its own is executed only after it was recorded`()
-        throws
-    {
+    @Test func `an order without a command of its own is executed only after it was recorded`() throws {
         let bench = try ControlBench()
         bench.agent.launch(generation: 1)
         bench.agent.recordAnswer = .refused(.noLeader(nil))
@@ -123,8 +120,7 @@ import WireProtocol
         ] {
             #expect(try bench.send(.post, path, body: body).status == .serviceUnavailable)
         }
-        #expect(
-            bench.agent.recorded == [.lead(NodeID("a")), .drill("kill-shard", target: "mixed-0/0")])
+        #expect(bench.agent.recorded == [.lead(NodeID("a")), .drill("kill-shard", target: "mixed-0/0")])
         #expect(bench.agent.asked.isEmpty && bench.agent.askers == ["token test", "token test"])
     }
 }

@@ -38,8 +38,7 @@ final class ControlBench {
         }
         endpoint = try #require(probe.endpoint)
         probe.close()
-        server = try ControlServer(
-            loop, listen: .tcp(endpoint), source: agent, access: access)
+        server = try ControlServer(loop, listen: .tcp(endpoint), source: agent, access: access)
         server.electionLimit = .zero
         client = try HTTPClient(loop)
     }
@@ -49,11 +48,8 @@ final class ControlBench {
         loop.close()
     }
 
-    func send(
-        _ method: HTTPMethod, _ path: String, body: String = ""
-    ) throws -> HTTPResponse {
-        var request = HTTPClientRequest(
-            method, "http://\(endpoint)\(path)", timeout: timeout)
+    func send(_ method: HTTPMethod, _ path: String, body: String = "") throws -> HTTPResponse {
+        var request = HTTPClientRequest(method, "http://\(endpoint)\(path)", timeout: timeout)
         request.headers.append("Authorization", "Bearer t0ken")
         request.body = Array(body.utf8)
         var result: Result<HTTPResponse, HTTPClientError>?
@@ -124,8 +120,7 @@ final class RememberingAgent: ControlSource {
                 restarts: Int(record.generation.value) - 1, lastFailure: failure,
                 ranks: ["", "is stopped"].enumerated().map { index, why in
                     ClusterStatus.Rank(
-                        rank: index, node: "a", state: .ready, pid: nil, restarts: 0, since: nil,
-                        why: why)
+                        rank: index, node: "a", state: .ready, pid: nil, restarts: 0, since: nil, why: why)
                 })
         }
     }
@@ -142,13 +137,9 @@ final class RememberingAgent: ControlSource {
     }
 
     var previewed: [[Order]] = []
-    var preview = Preview(
-        of: [], in: SchedulerInput(ReplicatedState(), Observations(members: []), at: stamp.time)
-    ).json
+    var preview = Preview(of: [], in: SchedulerInput(ReplicatedState(), Observations(members: []), at: stamp.time)).json
 
-    func operate(
-        _ request: OperatorRequest, by name: String?, completion: @escaping (PeerAnswer) -> Void
-    ) {
+    func operate(_ request: OperatorRequest, by name: String?, completion: @escaping (PeerAnswer) -> Void) {
         if let name { askers.append(name) }
         if case .propose(.record(let order)) = request {
             recorded.append(order)
@@ -164,8 +155,7 @@ final class RememberingAgent: ControlSource {
     }
 
     func diagnose(
-        _ options: DoctorOptions, onProgress: @escaping (String) -> Void,
-        completion: @escaping (DoctorReport) -> Void
+        _ options: DoctorOptions, onProgress: @escaping (String) -> Void, completion: @escaping (DoctorReport) -> Void
     ) {
         onProgress("1 of 2 nodes have answered")
         completion(DoctorReport(of: ClusterExamination(nodes: [])))

@@ -19,20 +19,14 @@ import WireProtocol
     @Test(arguments: [
         (
             "/v1/restart", #"{"group": "decode-0", "no_borrow": true}"#,
-            Order.restart(
-                GroupName("decode-0"), Strategy(mayBorrow: false, mayInterrupt: false))
+            Order.restart(GroupName("decode-0"), Strategy(mayBorrow: false, mayInterrupt: false))
         ),
         ("/v1/stop", #"{"group": null, "at_once": true, "interrupt": true}"#, .stop(nil, .atOnce)),
-        (
-            "/v1/scale", #"{"groups": {"prefill": 3}, "interrupt": true}"#,
-            .scale([RoleCount(.prefill, groups: 3)])
-        ),
+        ("/v1/scale", #"{"groups": {"prefill": 3}, "interrupt": true}"#, .scale([RoleCount(.prefill, groups: 3)])),
 
         ("/v1/start", #"{"group": "prefill-0"}"#, .start(GroupName("prefill-0"))),
     ])
-    func `an order reaches the agent unchanged`(
-        path: String, body: String, action: Order
-    ) throws {
+    func `an order reaches the agent unchanged`(path: String, body: String, action: Order) throws {
         let bench = try ControlBench()
         let response = try bench.send(.post, path, body: body)
         #expect(response.status == .ok)
@@ -46,8 +40,7 @@ import WireProtocol
     @Test(arguments: [
         (
             #"{"order": "add", "node": "node-5", "address": "10.0.0.5", "super_pod": "7"}"#,
-            MembersOrder.add(
-                ConfiguredNode(node: NodeID("node-5"), address: "10.0.0.5", superPod: "7"))
+            MembersOrder.add(ConfiguredNode(node: NodeID("node-5"), address: "10.0.0.5", superPod: "7"))
         ),
         (#"{"order": "remove", "node": "a"}"#, .remove(NodeID("a"), isForced: false)),
         (#"{"order": "remove", "node": "a", "force": true}"#, .remove(NodeID("a"), isForced: true)),
@@ -63,9 +56,7 @@ import WireProtocol
         #expect(bench.agent.asked == [.members(order)])
     }
 
-    @Test func `an unsafe order is a conflict, and an unknown node is answered with advice`()
-        throws
-    {
+    @Test func `an unsafe order is a conflict, and an unknown node is answered with advice`() throws {
         let bench = try ControlBench()
         let body = #"{"order": "remove", "node": "a"}"#
         bench.agent.answer = .refused(.onlyVoter(NodeID("a")))
@@ -113,9 +104,7 @@ import WireProtocol
     }
 
     @Test(arguments: ["/v1/status", "/v1/members", "/v1/plan"])
-    func `if requested, an answer is confirmed first, and without confirmation it fails`(
-        path: String
-    ) throws {
+    func `if requested, an answer is confirmed first, and without confirmation it fails`(path: String) throws {
         let bench = try ControlBench()
         bench.agent.answer = .confirmed(LogIndex(7))
         let plain = try bench.send(.get, path)
@@ -135,16 +124,12 @@ import WireProtocol
             ([:], "2026-11-24T19:05:28.120Z"),
             ([NodeID("a"): .seconds(30), NodeID("b"): .seconds(-10)], "2026-11-24T19:04:48.120Z"),
         ] as [([NodeID: Duration], String)])
-    func `the time of an injected fault uses the leader's clock`(
-        clocks: [NodeID: Duration], time: String
-    ) throws {
+    func `the time of an injected fault uses the leader's clock`(clocks: [NodeID: Duration], time: String) throws {
         let bench = try ControlBench()
         bench.agent.leader = "b"
         bench.agent.clocks = clocks
         bench.agent.members = [
-            .init(
-                node: "a", address: "10.0.0.1", state: .alive,
-                since: WallTime(millisecondsSinceEpoch: 0))
+            .init(node: "a", address: "10.0.0.1", state: .alive, since: WallTime(millisecondsSinceEpoch: 0))
         ]
         bench.agent.answer = .document(
             Document(["injected_at": "2026-11-24T19:05:28.120Z", "processes": [1]] as JSONValue))
@@ -153,20 +138,13 @@ import WireProtocol
         #expect(try JSONValue(parsing: response.body)["injected_at"]?.stringValue == time)
     }
 
-    @Test func `the metrics contain the mean time to repair and the last restart of each group`()
-        throws
-    {
+    @Test func `the metrics contain the mean time to repair and the last restart of each group`() throws {
         let bench = try ControlBench()
         bench.agent.plan()
         let group = RememberingAgent.group
-        let cause = EndCause(
-            .rankFailed(
-                RankProblem(RankPlace(.master, on: NodeID("a")), .exited, .exited(.code(1))))
-        )
+        let cause = EndCause(.rankFailed(RankProblem(RankPlace(.master, on: NodeID("a")), .exited, .exited(.code(1)))))
         func time(_ seconds: Int64) -> WallTime { WallTime(millisecondsSinceEpoch: seconds * 1000) }
-        let (first, second) = (
-            InstanceID(group.name, Generation(1)), InstanceID(group.name, Generation(2))
-        )
+        let (first, second) = (InstanceID(group.name, Generation(1)), InstanceID(group.name, Generation(2)))
         bench.agent.state.launch(group, Stamp(time(1)))
         bench.agent.state.loaded(first, Stamp(time(5)))
         bench.agent.state.end(first, cause, failedAt: time(10), Stamp(time(11)))
@@ -183,12 +161,9 @@ import WireProtocol
         ]
         for (name, part, value) in expected {
             let found = lines.first {
-                $0.hasPrefix("glm_agent_group_\(name){")
-                    && (part.isEmpty || $0.contains("\"\(part)\""))
+                $0.hasPrefix("glm_agent_group_\(name){") && (part.isEmpty || $0.contains("\"\(part)\""))
             }
-            #expect(
-                found.flatMap { Double($0.split(separator: " ").last ?? "") } == Double(value),
-                "\(name) \(part)")
+            #expect(found.flatMap { Double($0.split(separator: " ").last ?? "") } == Double(value), "\(name) \(part)")
         }
     }
 
@@ -224,9 +199,7 @@ import WireProtocol
         (.noLeader(nil), .serviceUnavailable),
         (.noAnswer(NodeID("a"), isOrder: true), .gatewayTimeout),
     ])
-    func `each refusal has its own status code and its advice`(
-        refusal: Refusal, status: HTTPStatus
-    ) throws {
+    func `each refusal has its own status code and its advice`(refusal: Refusal, status: HTTPStatus) throws {
         let bench = try ControlBench()
         bench.agent.answer = .refused(refusal)
         for (method, path) in [(HTTPMethod.post, "/v1/stop"), (.get, "/v1/logs?shard=router")] {
@@ -237,12 +210,10 @@ import WireProtocol
             // If a log does not arrive in time, the server gives its own advice instead.
             let isLateLog = refusal.kind == .timedOut && method == .get
             let late: JSONValue = "`glm-agent members` shows who is there; then try again"
-            #expect(
-                body["what_to_do"] == (isLateLog ? late : .string(try #require(refusal.advice))))
+            #expect(body["what_to_do"] == (isLateLog ? late : .string(try #require(refusal.advice))))
         }
         bench.agent.answer = .refused(.stopping)
-        #expect(
-            try JSONValue(parsing: try bench.send(.post, "/v1/stop").body)["what_to_do"] == .null)
+        #expect(try JSONValue(parsing: try bench.send(.post, "/v1/stop").body)["what_to_do"] == .null)
     }
 
     @Test func `the plan explains the place of each rank`() throws {
@@ -275,10 +246,7 @@ import WireProtocol
     }
 
     @Test(arguments: [
-        (
-            "decode-0/1",
-            "last\nglm-agent: the log ends here: the deployment no longer has decode-0\n"
-        ),
+        ("decode-0/1", "last\nglm-agent: the log ends here: the deployment no longer has decode-0\n"),
         ("agent/a", "last\nlater\n"),
     ])
     func `a stream ends with its group, also if the node is gone, but an agent has no group`(
@@ -294,9 +262,7 @@ import WireProtocol
         #expect(try bench.send(.get, "/v1/logs?shard=\(name)&follow=1").bodyText == text)
     }
 
-    @Test func `a stream waits for a log that does not exist yet, and for the next generation`()
-        throws
-    {
+    @Test func `a stream waits for a log that does not exist yet, and for the next generation`() throws {
         let bench = try ControlBench()
         bench.agent.launch(generation: 1)
         var answers = [
@@ -339,8 +305,7 @@ import WireProtocol
         }
         let response = try bench.send(.get, "/v1/logs?shard=mixed-0")
         #expect(
-            response.bodyText == "glm-agent: mixed-0/1: b did not answer in time\n0 a | one\n",
-            "\(response.bodyText)")
+            response.bodyText == "glm-agent: mixed-0/1: b did not answer in time\n0 a | one\n", "\(response.bodyText)")
         #expect(response.headers["Ranks"] == "2")
         #expect(try bench.send(.get, "/v1/logs?shard=mixed-0/1").status == .gatewayTimeout)
         #expect(try bench.send(.get, "/v1/logs?shard=mixed-0&since=now").status == .badRequest)
@@ -360,13 +325,10 @@ import WireProtocol
     @Test func `only the operator can read the deployment`() throws {
         let bench = try ControlBench()
         #expect(try bench.send(.get, "/v1/deployment").status == .notFound)
-        let deployment = Deployment(
-            profile: .named("ours"), modelPath: "/w",
-            engine: .command(["/bin/wrapper", "-v"]))
+        let deployment = Deployment(profile: .named("ours"), modelPath: "/w", engine: .command(["/bin/wrapper", "-v"]))
         bench.agent.state.apply(.apply(deployment), RememberingAgent.stamp)
         let told = try JSONValue(parsing: bench.send(.get, "/v1/deployment").body)
-        #expect(
-            told["profile_yaml"] == .string(deployment.profile.yaml) && told["model_path"] == "/w")
+        #expect(told["profile_yaml"] == .string(deployment.profile.yaml) && told["model_path"] == "/w")
         #expect(try Deployment(json: told) == deployment)
         let open = try ControlBench(as: .read)
         #expect(try open.send(.get, "/v1/deployment").status == .forbidden)
@@ -388,9 +350,7 @@ import WireProtocol
         let bench = try ControlBench()
         bench.agent.launch(generation: 1)
         bench.agent.members = [
-            .init(
-                node: "a", address: "10.0.0.1", state: state,
-                since: WallTime(millisecondsSinceEpoch: 0))
+            .init(node: "a", address: "10.0.0.1", state: state, since: WallTime(millisecondsSinceEpoch: 0))
         ]
         let response = try bench.send(.get, "/v1/logs?shard=mixed-0.g1.r0")
         #expect(response.status == .serviceUnavailable)
@@ -428,16 +388,11 @@ import WireProtocol
         let bench = try ControlBench()
         bench.agent.launch(generation: 1)
         let answer = try JSONValue(parsing: bench.send(.get, "/v1/why?group=mixed-0").body)
-        #expect(
-            answer["ranks"] == [["rank": 1, "node": "a", "state": "ready", "why": "is stopped"]])
+        #expect(answer["ranks"] == [["rank": 1, "node": "a", "state": "ready", "why": "is stopped"]])
     }
 
     @Test(arguments: [(GroupCondition.failed, "restart"), (.stopped, "start")])
-    func `if an operator must act, why gives the complete command`(
-        state: GroupCondition, order: String
-    )
-        throws
-    {
+    func `if an operator must act, why gives the complete command`(state: GroupCondition, order: String) throws {
         let bench = try ControlBench()
         bench.agent.launch(generation: 1)
         bench.agent.groupState = state
@@ -490,9 +445,7 @@ import WireProtocol
         #expect(try bench.send(.post, "/metrics").status == .methodNotAllowed)
     }
 
-    @Test func `a metric shows whether requests are answered, and is missing if this is unknown`()
-        throws
-    {
+    @Test func `a metric shows whether requests are answered, and is missing if this is unknown`() throws {
         let bench = try ControlBench(as: .monitor)
         for (serving, line) in [(true, "glm_agent_serving 1"), (false, "glm_agent_serving 0")] {
             bench.agent.serving = serving

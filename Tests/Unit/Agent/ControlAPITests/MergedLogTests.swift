@@ -42,8 +42,7 @@ import Testing
         let log = (10...19).map { "[2026-03-04T05:06:\($0).000Z x] \($0)\nmore\n" }.joined()
         let since = try #require(WallTime(text: "2026-03-04T05:06:18.000Z"))
         var alone = [FollowedRank(name: "decode-0/0", shard: "decode-0.g1.r0", next: 0)]
-        let expected =
-            "[2026-03-04T05:06:18.000Z x] 18\nmore\n[2026-03-04T05:06:19.000Z x] 19\nmore\n"
+        let expected = "[2026-03-04T05:06:18.000Z x] 18\nmore\n[2026-03-04T05:06:19.000Z x] 19\nmore\n"
         #expect(alone.merge([log], since: since) == expected)
         var ranks = ranks
         let last = ranks.merge([log, log], since: since, limit: 2)

@@ -60,8 +60,7 @@ import YAML
             "stopped": ["warning: decode-0 is stopped"],
         ]
         for (name, expected) in table {
-            var status = try ClusterStatus(
-                json: JSONValue(parsing: protocolFile("vectors/status/\(name).json")))
+            var status = try ClusterStatus(json: JSONValue(parsing: protocolFile("vectors/status/\(name).json")))
             // Every sample has the same unhealthy die.
             if name != "backoff" { status.members[1].inventory = nil }
             let found = ProblemsAnswer(status).problems.map {

@@ -15,8 +15,7 @@ import WireProtocol
         for (name, refusal) in [("first", "no deployment"), ("second", "nothing to go back to")] {
             let none = try bench.send(.get, path)
             #expect(none.status == .notFound && none.bodyText.contains(refusal))
-            let deployment = Deployment(
-                profile: .named(name), modelPath: "/w", engine: .rehearsal)
+            let deployment = Deployment(profile: .named(name), modelPath: "/w", engine: .rehearsal)
             bench.agent.state.apply(.apply(deployment), RememberingAgent.stamp)
         }
         #expect(try JSONValue(parsing: bench.send(.get, path).body)["profile"] == "first")
@@ -25,24 +24,18 @@ import WireProtocol
         #expect(try JSONValue(parsing: first.body)["profile"] == "first")
         #expect(try bench.send(.get, "/v1/deployment?revision=3").status == .notFound)
         let history = try JSONValue(parsing: bench.send(.get, "/v1/revisions").body)
-        #expect(
-            history["revisions"]?[1]?["changes"]
-                == [["setting": "profile", "old": "first", "new": "second"]])
+        #expect(history["revisions"]?[1]?["changes"] == [["setting": "profile", "old": "first", "new": "second"]])
     }
 
     @Test func `a dry run answers with the preview, and proposes nothing`() throws {
         let bench = try ControlBench()
-        let response = try bench.send(
-            .post, "/v1/drain", body: #"{"nodes": ["a", "b"], "dry_run": true}"#)
+        let response = try bench.send(.post, "/v1/drain", body: #"{"nodes": ["a", "b"], "dry_run": true}"#)
         #expect(try JSONValue(parsing: response.body)["preview"]?["interrupts"] == false)
-        #expect(
-            bench.agent.previewed == [[.cordon(NodeID("a"), .drain), .cordon(NodeID("b"), .drain)]])
+        #expect(bench.agent.previewed == [[.cordon(NodeID("a"), .drain), .cordon(NodeID("b"), .drain)]])
         #expect(bench.agent.asked.isEmpty)
     }
 
-    @Test func `an order that interrupts is refused with its preview, unless that is accepted`()
-        throws
-    {
+    @Test func `an order that interrupts is refused with its preview, unless that is accepted`() throws {
         let bench = try ControlBench()
         bench.agent.preview = .object(
             (bench.agent.preview.objectValue ?? []).map {
@@ -51,8 +44,7 @@ import WireProtocol
         let refused = try bench.send(.post, "/v1/drain", body: #"{"nodes": ["a", "b"]}"#)
         #expect(refused.status == .conflict && bench.agent.asked.isEmpty)
         #expect(try JSONValue(parsing: refused.body)["preview"]?["interrupts"] == true)
-        let accepted = try bench.send(
-            .post, "/v1/drain", body: #"{"nodes": ["a", "b"], "interrupt": true}"#)
+        let accepted = try bench.send(.post, "/v1/drain", body: #"{"nodes": ["a", "b"], "interrupt": true}"#)
         #expect(accepted.status == .ok)
         #expect(bench.agent.asked == ["a", "b"].map { .propose(.cordon(NodeID($0), .drain)) })
     }

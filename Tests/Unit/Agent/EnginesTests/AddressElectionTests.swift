@@ -73,9 +73,7 @@ private struct Segment {
         }
     }
 
-    private mutating func give(
-        _ index: Int, _ input: (inout AddressElection, Instant) -> [AddressElection.Action]
-    ) {
+    private mutating func give(_ index: Int, _ input: (inout AddressElection, Instant) -> [AddressElection.Action]) {
         guard !hosts[index].isPaused, var election = hosts[index].election else { return }
         for action in input(&election, now) {
             switch action {
@@ -103,9 +101,7 @@ struct AddressElectionTests {
     }
 
     @Test(arguments: [(RouterFitness.alive, [0]), (.silent, []), (.down, [])])
-    func `a lone router takes the address only if it answers`(
-        fitness: RouterFitness, holders: [Int]
-    ) {
+    func `a lone router takes the address only if it answers`(fitness: RouterFitness, holders: [Int]) {
         var segment = Segment([fitness])
         segment.run(milliseconds: 2000)
         #expect(segment.holders == holders)

@@ -1,5 +1,4 @@
-// Agents end and restart. Their shards continue, and the next agent learns what happened in
-// between.
+// Agents end and restart. Their shards continue, and the next agent learns what happened in between.
 
 import Base
 import EventLoop
@@ -62,8 +61,7 @@ extension EnginesTests {
 
         @Test func `the next agent learns of an engine that ended while no agent ran`() throws {
             let bench = try Workbench()
-            bench.launch(
-                script: "trap 'echo last words; exit 5' USR1; note; while :; do sleep 0.05; done")
+            bench.launch(script: "trap 'echo last words; exit 5' USR1; note; while :; do sleep 0.05; done")
             #expect(bench.runToStart() && bench.run { bench.pids.count == 2 })
             bench.host.close()
             kill(try #require(bench.startedProcess), SIGUSR1)
@@ -75,8 +73,7 @@ extension EnginesTests {
                 try bench.replaceHost()
                 #expect(try bench.host.adoptAll().count == 1)
                 #expect(bench.runToEnd())
-                #expect(
-                    bench.events.map(\.untimed) == [.exited(.code(5), logTail: ["last words"])])
+                #expect(bench.events.map(\.untimed) == [.exited(.code(5), logTail: ["last words"])])
                 // This is the time of the end, not the time when an agent learned of it.
                 let milliseconds = try #require(bench.ends.first?.endedAt).milliseconds
                 #expect(before.millisecondsSinceEpoch <= milliseconds)
@@ -88,9 +85,7 @@ extension EnginesTests {
             #expect(try bench.host.adoptAll().isEmpty)
         }
 
-        @Test func `after a reboot, the time of the status file tells when the engine ended`()
-            throws
-        {
+        @Test func `after a reboot, the time of the status file tells when the engine ended`() throws {
             let bench = try Workbench()
             bench.launch(script: "exec sleep 1000")
             #expect(bench.runToStart())
@@ -110,8 +105,7 @@ extension EnginesTests {
 
         @Test func `if a shim is killed, its engine and all child processes end`() throws {
             let bench = try Workbench()
-            bench.launch(
-                script: "echo here\n" + Script.stubbornTree + "while :; do sleep 0.05; done")
+            bench.launch(script: "echo here\n" + Script.stubbornTree + "while :; do sleep 0.05; done")
             #expect(bench.runToStart() && bench.run { bench.pids.count == 4 })
             // Output that is still in the pipe is lost when the shim is killed.
             let log = LogReader(bench.directory)
@@ -124,9 +118,7 @@ extension EnginesTests {
         }
 
         @Test
-        func `processes of a shim that was killed while no agent ran are ended by the next agent`()
-            throws
-        {
+        func `processes of a shim that was killed while no agent ran are ended by the next agent`() throws {
             let bench = try Workbench()
             bench.launch(script: Script.stubbornTree + "while :; do sleep 0.05; done")
             #expect(bench.runToStart() && bench.run { bench.pids.count == 4 })
@@ -150,12 +142,8 @@ extension EnginesTests {
             "python3 -c 'import threading; threading.Thread(target=lambda: open(\"FILE\", \"w\")).start()'",
         ]
 
-        @Test(
-            .enabled(if: FrozenDisk.isPossible, "a small disk is mounted and frozen"),
-            arguments: hangs)
-        func `a process that hangs in the kernel is adopted and reported until it ends`(
-            command: String
-        ) throws {
+        @Test(.enabled(if: FrozenDisk.isPossible, "a small disk is mounted and frozen"), arguments: hangs)
+        func `a process that hangs in the kernel is adopted and reported until it ends`(command: String) throws {
             let disk = try FrozenDisk()
             defer { disk.remove() }
             try disk.freeze()
@@ -163,8 +151,7 @@ extension EnginesTests {
             bench.host.lingerLimit = .milliseconds(600)
             // The write waits in the kernel and ignores signals.
             bench.launch(
-                script: "(note; exec \(command.replacing("FILE", with: "\(disk.path)/file"))) & "
-                    + "exec sleep 1000")
+                script: "(note; exec \(command.replacing("FILE", with: "\(disk.path)/file"))) & " + "exec sleep 1000")
             #expect(bench.runToStart() && bench.run { bench.pids.count == 2 })
             let hung = try #require(bench.pids.last)
             #expect(bench.run { hasThreadInKernel(hung) })
@@ -187,12 +174,8 @@ extension EnginesTests {
             #expect(bench.end == .stopped(.unknown))
         }
 
-        @Test(
-            .enabled(if: FrozenDisk.isPossible, "a small disk is mounted and frozen"),
-            arguments: [true, false])
-        func `a process that hangs in the kernel is reported while its shim lives`(
-            isMain: Bool
-        ) throws {
+        @Test(.enabled(if: FrozenDisk.isPossible, "a small disk is mounted and frozen"), arguments: [true, false])
+        func `a process that hangs in the kernel is reported while its shim lives`(isMain: Bool) throws {
             let disk = try FrozenDisk()
             defer { disk.remove() }
             try disk.freeze()
@@ -211,8 +194,7 @@ extension EnginesTests {
             #expect(bench.runToEnd())
         }
 
-        /// Checks twenty times in a row, because a process that loads its program from disk also
-        /// waits there briefly.
+        /// Checks twenty times in a row, because a process that loads its program from disk also waits there briefly.
         private func hasThreadInKernel(_ process: Int32) -> Bool {
             (0..<20).allSatisfy { _ in
                 usleep(10_000)
@@ -223,9 +205,7 @@ extension EnginesTests {
             }
         }
 
-        @Test func `a shard is adopted even if reading its state hangs, and its end is reported`()
-            throws
-        {
+        @Test func `a shard is adopted even if reading its state hangs, and its end is reported`() throws {
             let bench = try Workbench()
             bench.launch(script: "exec sleep 1000")
             #expect(bench.runToStart())
@@ -245,12 +225,10 @@ extension EnginesTests {
             #expect(bench.end == .stopped(.signal(SIGTERM)))
         }
 
-        @Test func `a process without a readable environment is recognised by its session`() throws
-        {
+        @Test func `a process without a readable environment is recognised by its session`() throws {
             let bench = try Workbench()
             // A program that sets its own title leaves an empty environment.
-            bench.launch(
-                script: "note; env -i \(sleeper) & echo $! >> \(bench.pidFile); exec sleep 1000")
+            bench.launch(script: "note; env -i \(sleeper) & echo $! >> \(bench.pidFile); exec sleep 1000")
             #expect(bench.runToStart() && bench.run { bench.pids.count == 3 })
             let hidden = try #require(bench.pids.last)
             #expect(bench.run { ProcessEntry(processID: hidden)?.environment == [] })
@@ -297,8 +275,7 @@ extension EnginesTests {
 
         @Test func `logs of old generations are removed for each group separately`() throws {
             let bench = try Workbench()
-            let other = ShardID(
-                group: GroupName("router"), generation: Generation(1), rank: .master)
+            let other = ShardID(group: GroupName("router"), generation: Generation(1), rank: .master)
             for shard in (1...5).map({ generation($0, bench) }) + [other] {
                 bench.host.launch(shard, bench.spec(["/bin/echo", "x"]), .command([]))
                 let count = bench.ends.count
@@ -310,9 +287,7 @@ extension EnginesTests {
         }
 
         private func generation(_ value: Int, _ bench: Workbench) -> ShardID {
-            ShardID(
-                group: bench.shard.group, generation: Generation(UInt64(value)),
-                rank: bench.shard.rank)
+            ShardID(group: bench.shard.group, generation: Generation(UInt64(value)), rank: bench.shard.rank)
         }
 
         private var sleeper: String { "/bin/sleep 1000" }

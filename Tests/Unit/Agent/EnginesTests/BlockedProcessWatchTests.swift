@@ -16,9 +16,7 @@ import Testing
         var now = start
         for look in looks {
             now = now + .seconds(3)
-            blockedWatch.saw(
-                [process: BlockedProcessWatch.Sample(state: look.state, ticksUsed: look.ticks)],
-                at: now)
+            blockedWatch.saw([process: BlockedProcessWatch.Sample(state: look.state, ticksUsed: look.ticks)], at: now)
         }
         return blockedWatch.isStopped(process, at: now)
     }

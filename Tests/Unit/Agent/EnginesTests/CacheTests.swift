@@ -12,8 +12,7 @@ import Testing
 
 extension EnginesTests {
     @Suite struct CacheTests {
-        @Test func `an engine gets the compile cache, except where the operator has chosen`() throws
-        {
+        @Test func `an engine gets the compile cache, except where the operator has chosen`() throws {
             let bench = try Workbench()
             let script =
                 "touch $ASCEND_CACHE_PATH/made; echo $SGLANG_CACHE_DIR "

@@ -1,6 +1,6 @@
-// Real shims, shell scripts as engines, and real signals. The shim is the program in
-// Tests/Support/EnginesTestHelper, in the role of `glm-agent`. The suites run one after the other, because
-// they change the environment. Every process that a test starts has ended when
+// Real shims, shell scripts as engines, and real signals. The shim is the program in Tests/Support/EnginesTestHelper,
+// in the role of `glm-agent`. The suites run one after the other, because they change the environment. Every process
+// that a test starts has ended when
 // the test ends.
 
 import Base
@@ -68,8 +68,7 @@ final class Workbench {
     // MARK: - Launching
 
     func spec(
-        _ argv: [String], environment: [NamedValue] = [], unset: [String] = [],
-        source: [String] = []
+        _ argv: [String], environment: [NamedValue] = [], unset: [String] = [], source: [String] = []
     ) -> LaunchSpec {
         LaunchSpec(
             node: NodeID("a"), group: shard.group, role: .decode, rank: shard.rank,

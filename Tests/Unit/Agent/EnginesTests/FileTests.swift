@@ -26,16 +26,14 @@ extension EnginesTests {
 
         @Test(arguments: [EngineKind.sglang, .rehearsal, .command([]), .command(["a", "b c"])])
         func `a launch file is parsed to the same launch`(engine: EngineKind) throws {
-            let shard = ShardID(
-                group: GroupName("prefill-1"), generation: Generation(7), rank: .master)
+            let shard = ShardID(group: GroupName("prefill-1"), generation: Generation(7), rank: .master)
             let spec = LaunchSpec(
                 node: NodeID("n1"), group: shard.group, role: .prefill, rank: .master,
                 environment: [
                     NamedValue("A", "1"), NamedValue("A", "ü\"\n"),
                 ],
                 unset: ["x"], source: ["/s.sh"], argv: ["python3", "", "-m"],
-                host: Planning.HostTuning(
-                    sysctl: [NamedValue("vm.x", "0")], governor: "performance")
+                host: Planning.HostTuning(sysctl: [NamedValue("vm.x", "0")], governor: "performance")
             )
             let launch = ShardLaunch(
                 shard: shard, spec: spec, engine: engine, stateDirectory: "/var/lib/x",

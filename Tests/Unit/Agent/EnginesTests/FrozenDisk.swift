@@ -1,5 +1,5 @@
-// A disk that hangs: a small file system in a file, frozen by the kernel. A process that writes to
-// it waits in the kernel and ignores signals, as with a faulty driver.
+// A disk that hangs: a small file system in a file, frozen by the kernel. A process that writes to it waits in the
+// kernel and ignores signals, as with a faulty driver.
 
 import EventLoop
 import Glibc
@@ -19,8 +19,7 @@ final class FrozenDisk {
         }
         path = String(cString: made)
         try run(
-            "truncate -s 8M \(path).image && mkfs.ext4 -q \(path).image && "
-                + "mount -o loop \(path).image \(path)")
+            "truncate -s 8M \(path).image && mkfs.ext4 -q \(path).image && " + "mount -o loop \(path).image \(path)")
     }
 
     func freeze() throws { try run("fsfreeze -f \(path)") }
@@ -38,13 +37,10 @@ final class FrozenDisk {
         var exit: ChildExit?
         let child = try ChildProcess(
             loop,
-            ChildSpecification(
-                executable: "/bin/sh", arguments: ["-c", script],
-                descriptors: [.null, .null, .null])
+            ChildSpecification(executable: "/bin/sh", arguments: ["-c", script], descriptors: [.null, .null, .null])
         ) { exit = $0 }
         defer { withExtendedLifetime(child) {} }
-        guard loop.run(within: timeout, until: { exit != nil }), exit == .exited(code: 0)
-        else {
+        guard loop.run(within: timeout, until: { exit != nil }), exit == .exited(code: 0) else {
             throw UVError(errno: EIO, operation: "run", subject: script)
         }
     }

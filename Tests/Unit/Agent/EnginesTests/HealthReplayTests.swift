@@ -6,8 +6,7 @@ import Supervision
 import Testing
 
 @Suite struct HealthReplayTests {
-    private static let root = #filePath.split(separator: "/Tests/").dropLast().joined(
-        separator: "/Tests/")
+    private static let root = #filePath.split(separator: "/Tests/").dropLast().joined(separator: "/Tests/")
 
     private struct Outcome {
         var blamed: Set<String> = []
@@ -22,9 +21,7 @@ import Testing
         // A recording stops at the real end, and a replay sees the processes a little later.
         var timing = Timing()
         timing.unresponsiveAfter = .seconds(50)
-        for line in try Files.text("\(Self.root)/Tests/Support/Recordings/\(name).jsonl").split(
-            separator: "\n")
-        {
+        for line in try Files.text("\(Self.root)/Tests/Support/Recordings/\(name).jsonl").split(separator: "\n") {
             let record = try HealthRecord(json: JSONValue(parsing: Array(line.utf8)))
             canary.replay(record)
             analysis.judge(canary, timing, at: record.instant, wall: record.wall)

@@ -20,16 +20,14 @@ import Testing
         }
         try write("vmstat", "pgfault 9\noom_kill 4\n")
         try write("self/mounts", "a / ext4 rw 0 0\nb:/x /models nfs4 ro 0 0\nc /model xfs rw 0 0\n")
-        var host = HostFacts(
-            modelPath: "/models/glm", directories: [], isRunning: true, root: bench.state)
+        var host = HostFacts(modelPath: "/models/glm", directories: [], isRunning: true, root: bench.state)
         host.countKills(at: 0)
         let before = host.findings(at: 0, hasRebooted: false)
         #expect(title("process-killed", before) == "the process was killed")
         #expect(before.last?.line == "The weights are on the network file system /models (nfs4).")
         try write("vmstat", "oom_kill 5\n")
         host.countKills(at: 1)
-        #expect(
-            title("process-killed", host.findings(at: 2, hasRebooted: false)).contains("memory"))
+        #expect(title("process-killed", host.findings(at: 2, hasRebooted: false)).contains("memory"))
         let kills = [before, host.findings(at: 2, hasRebooted: false)].map { findings in
             findings.first { $0.kind == FailureKind.Fact.kills.rawValue }?.count
         }
@@ -38,8 +36,7 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `the real kernel is asked only about an engine that the agent saw running`(isRunning: Bool)
-    {
+    func `the real kernel is asked only about an engine that the agent saw running`(isRunning: Bool) {
         let host = HostFacts(modelPath: nil, directories: [], isRunning: isRunning)
         let facts = host.findings(at: 0, hasRebooted: true)
         #expect(facts.contains { $0.kind == "host-kills" } == isRunning)

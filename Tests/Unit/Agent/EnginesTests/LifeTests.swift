@@ -16,9 +16,7 @@ extension EnginesTests {
             ("exit 255", .code(255)),
             ("kill -KILL $$", .signal(9)), ("kill -ABRT $$", .signal(6)),
         ])
-        func `the exit code or signal of the engine is reported exactly`(
-            script: String, status: Supervision.ExitStatus
-        )
+        func `the exit code or signal of the engine is reported exactly`(script: String, status: Supervision.ExitStatus)
             throws
         {
             let bench = try Workbench()
@@ -47,15 +45,11 @@ extension EnginesTests {
             #expect(bench.end == .stopped(.signal(SIGTERM)) && bench.pids == [bench.startedProcess])
         }
 
-        @Test func `a long last line is shortened, so that the end fits into the agreed log`()
-            throws
-        {
+        @Test func `a long last line is shortened, so that the end fits into the agreed log`() throws {
             let bench = try Workbench()
             bench.launch(script: "head -c 3000000 /dev/zero | tr '\\0' x; exit 1")
             #expect(bench.runToEnd())
-            #expect(
-                bench.end == .exited(.code(1), logTail: [String(repeating: "x", count: 1999) + "…"])
-            )
+            #expect(bench.end == .exited(.code(1), logTail: [String(repeating: "x", count: 1999) + "…"]))
         }
 
         @Test func `the reported process number is that of the engine, not of a shell`() throws {
@@ -87,14 +81,12 @@ extension EnginesTests {
             #expect(bench.startedProcess == nil)
         }
 
-        @Test func `an engine starts without a missing file to source, and its log says so`() throws
-        {
+        @Test func `an engine starts without a missing file to source, and its log says so`() throws {
             let bench = try Workbench()
             let spec = bench.spec(["/bin/true"], source: ["/no/such/set_env.sh"])
             bench.host.launch(bench.shard, spec, .command([]))
             #expect(bench.runToEnd())
-            let line =
-                "glm-agent: warning: /no/such/set_env.sh cannot be read; the engine starts without it"
+            let line = "glm-agent: warning: /no/such/set_env.sh cannot be read; the engine starts without it"
             #expect(bench.end == .exited(.code(0), logTail: [line]))
         }
 
@@ -173,8 +165,7 @@ extension EnginesTests {
             bench.host.launch(bench.shard, spec, .sglang)
             #expect(bench.runToEnd())
             #expect(bench.end == .exited(.code(0), logTail: words))
-            let variables = Set(
-                try readText(bench.state + "/dump").split(separator: "\0").map(String.init))
+            let variables = Set(try readText(bench.state + "/dump").split(separator: "\0").map(String.init))
             for wanted in [
                 "GLM_TEST_KEPT=kept", "SOURCED=args:0:gone", "BOTH=set", "LITERAL=$HOME 'x'",
                 "TWICE=2", "GLM_AGENT_SHARD=decode-0.g3.r1", "GLM_AGENT_GROUP=decode-0",
@@ -187,9 +178,7 @@ extension EnginesTests {
         }
 
         @Test
-        func `an engine with its own base environment inherits no variable and sources no file`()
-            throws
-        {
+        func `an engine with its own base environment inherits no variable and sources no file`() throws {
             setenv("GLM_TEST_KEPT", "kept", 1)
             defer { unsetenv("GLM_TEST_KEPT") }
             let bench = try Workbench()
@@ -244,14 +233,12 @@ extension EnginesTests {
             let spec = bench.spec(["python3", "-m", "sglang"], source: ["/no/such/set_env.sh"])
             bench.host.launch(bench.shard, spec, .rehearsal)
             #expect(bench.runToEnd())
-            #expect(
-                bench.end == .exited(.code(0), logTail: ["rehearsal-engine python3 -m sglang"]))
+            #expect(bench.end == .exited(.code(0), logTail: ["rehearsal-engine python3 -m sglang"]))
         }
 
         @Test func `an operator's own program gets the published command`() throws {
             let bench = try Workbench()
-            bench.host.launch(
-                bench.shard, bench.spec(["python3", "-m"]), .command(["/bin/echo", "run"]))
+            bench.host.launch(bench.shard, bench.spec(["python3", "-m"]), .command(["/bin/echo", "run"]))
             #expect(bench.runToEnd())
             #expect(bench.end == .exited(.code(0), logTail: ["run python3 -m"]))
         }
@@ -259,8 +246,8 @@ extension EnginesTests {
 }
 
 enum Script {
-    /// Starts three processes that ignore SIGTERM: a child, a child in its own session, and an
-    /// orphan in its own session. Continues when all three are recorded.
+    /// Starts three processes that ignore SIGTERM: a child, a child in its own session, and an orphan in its own
+    /// session. Continues when all three are recorded.
     static let stubbornTree = """
         bash -c 'trap "" TERM; note; while :; do sleep 0.05; done' &
         setsid bash -c 'trap "" TERM; note; while :; do sleep 0.05; done' &

@@ -22,8 +22,7 @@ extension EnginesTests {
             try withDirectory { directory in
                 var cursor = LogCursor(directory: directory)
                 #expect(try read(&cursor) == "", "no log yet")
-                let log = try RotatingLog(
-                    directory: directory, limits: LogLimits(fileBytes: 1000, files: 3))
+                let log = try RotatingLog(directory: directory, limits: LogLimits(fileBytes: 1000, files: 3))
                 #expect(try read(&cursor) == "")
                 log.write(Array("one\n".utf8))
                 #expect(try read(&cursor) == "one\n")
@@ -33,12 +32,9 @@ extension EnginesTests {
             }
         }
 
-        @Test(arguments: 1...12) func `log rotations between two reads lose no text`(lines: Int)
-            throws
-        {
+        @Test(arguments: 1...12) func `log rotations between two reads lose no text`(lines: Int) throws {
             try withDirectory { directory in
-                let log = try RotatingLog(
-                    directory: directory, limits: LogLimits(fileBytes: 10, files: 8))
+                let log = try RotatingLog(directory: directory, limits: LogLimits(fileBytes: 10, files: 8))
                 var cursor = LogCursor(directory: directory)
                 var wanted = ""
                 var got = ""
@@ -55,8 +51,7 @@ extension EnginesTests {
 
         @Test func `text that was rotated away before it was read is skipped`() throws {
             try withDirectory { directory in
-                let log = try RotatingLog(
-                    directory: directory, limits: LogLimits(fileBytes: 4, files: 2))
+                let log = try RotatingLog(directory: directory, limits: LogLimits(fileBytes: 4, files: 2))
                 var cursor = LogCursor(directory: directory)
                 log.write(Array("a\n".utf8))
                 #expect(try read(&cursor) == "a\n")
@@ -68,8 +63,7 @@ extension EnginesTests {
 
         @Test func `of a long existing log, only the end is read`() throws {
             try withDirectory { directory in
-                let log = try RotatingLog(
-                    directory: directory, limits: LogLimits(fileBytes: 5 << 20, files: 8))
+                let log = try RotatingLog(directory: directory, limits: LogLimits(fileBytes: 5 << 20, files: 8))
                 let line = String(repeating: "x", count: 1023) + "\n"
                 for _ in 0..<(12 << 10) { log.write(Array(line.utf8)) }
                 log.write(Array("end\n".utf8))

@@ -25,9 +25,7 @@ extension EnginesTests {
                 onProblem: { _, problem in ear.problems.append(problem) })
         }
 
-        @Test func `an unreadable log is reported once, and once more when it is readable again`()
-            throws
-        {
+        @Test func `an unreadable log is reported once, and once more when it is readable again`() throws {
             let bench = try Workbench()
             let path = EngineLog.current(in: bench.directory.logDirectory)
             // No user, not even root, can read a directory like a file.
@@ -61,9 +59,7 @@ extension EnginesTests {
             let watch = watch(bench, ear)
             watch.follow(bench.shard, processID: process)
             let line = "[ERROR] HCCL(1,python3):2026-05-06-07:08:09.500.000 [a.cc:1]EI0006 link\n"
-            try Files.replace(
-                "\(path)/debug/plog/plog-\(process)_2.log", with: Array(line.utf8),
-                permissions: 0o600)
+            try Files.replace("\(path)/debug/plog/plog-\(process)_2.log", with: Array(line.utf8), permissions: 0o600)
             _ = bench.loop.run(within: .seconds(2)) { !ear.accounts.isEmpty }
             #expect(ear.accounts.isEmpty, "nobody has asked")
             watch.readNow(bench.shard)

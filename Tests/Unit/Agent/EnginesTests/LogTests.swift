@@ -15,9 +15,7 @@ extension EnginesTests {
             }
         }
 
-        @Test func `the size and number of log files are limited, and the newest lines are kept`()
-            throws
-        {
+        @Test func `the size and number of log files are limited, and the newest lines are kept`() throws {
             let limits = LogLimits(fileBytes: 5000, files: 3)
             let bench = try Workbench(logLimits: limits)
             bench.launch(script: "seq -f 'line %g' 1 9999")
@@ -38,16 +36,12 @@ extension EnginesTests {
         func `log rotation neither loses nor repeats text`(seed: UInt64) throws {
             var generator = SeededGenerator(seed: seed)
             let bench = try Workbench()
-            let limits = LogLimits(
-                fileBytes: Int.random(in: 5...200, using: &generator), files: 999)
+            let limits = LogLimits(fileBytes: Int.random(in: 5...200, using: &generator), files: 999)
             let log = try RotatingLog(directory: bench.directory.logDirectory, limits: limits)
             var written: [UInt8] = []
             for _ in 0..<40 {
                 let bytes = (0..<Int.random(in: 1...90, using: &generator)).map { _ in
-                    generator.chance(0.1)
-                        ? UInt8(ascii: "\n")
-                        : UInt8.random(
-                            in: 97...122, using: &generator)
+                    generator.chance(0.1) ? UInt8(ascii: "\n") : UInt8.random(in: 97...122, using: &generator)
                 }
                 written += bytes
                 log.write(bytes)
@@ -63,8 +57,7 @@ extension EnginesTests {
         @Test func `the log says how many bytes could not be written to the disk`() throws {
             let bench = try Workbench()
             let directory = bench.directory.logDirectory
-            let log = try RotatingLog(
-                directory: directory, limits: LogLimits(fileBytes: 100, files: 2))
+            let log = try RotatingLog(directory: directory, limits: LogLimits(fileBytes: 100, files: 2))
             log.write([UInt8](repeating: UInt8(ascii: "a"), count: 100))
             // Without the directory no new file can be created.
             try Files.removeTree(directory)
@@ -84,8 +77,7 @@ extension EnginesTests {
             bench.launch(script: "for n in $(seq 100); do echo $n; sleep 0.002; done")
             let reader = LogReader(bench.directory)
             let whole = (1...100).map { "\($0)\n" }.joined()
-            try #require(
-                bench.loop.run(within: .seconds(120)) { (try? reader.tail(lines: 1)) != nil })
+            try #require(bench.loop.run(within: .seconds(120)) { (try? reader.tail(lines: 1)) != nil })
             let deadline = Loop.now + .seconds(120)
             var piece = (text: "", next: UInt64(0))
             while piece.next < whole.count {

@@ -10,10 +10,10 @@ import Testing
         EngineMetrics(MetricsPage(Array(lines.joined(separator: "\n").utf8)))
     }
 
-    private func queued(_ count: Int, dp: Int = 0, tp: Int, pp: Int = 0, priority: String = "")
-        -> String
-    {
-        #"sglang:num_queue_reqs{dp_rank="\#(dp)",pp_rank="\#(pp)",priority="\#(priority)",tp_rank="\#(tp)"} \#(count).0"#
+    private func queued(_ count: Int, dp: Int = 0, tp: Int, pp: Int = 0, priority: String = "") -> String {
+        #"""
+        sglang:num_queue_reqs{dp_rank="\#(dp)",pp_rank="\#(pp)",priority="\#(priority)",tp_rank="\#(tp)"} \#(count).0
+        """#
     }
 
     @Test func `a name may have an underscore instead of the colon, and sums stay finite`() {
@@ -29,9 +29,7 @@ import Testing
         (#"sgl_router_responses_total{route="/generate",method="POST",status_code="503"} 3"#, 3),
         (#"sgl_router_responses_total{route="/readyz",method="GET",status_code="503"} 3"#, 0),
     ])
-    func `a server error of a router is a failed request, unless it answers a health check`(
-        line: String, count: Int
-    ) {
+    func `a server error of a router is a failed request, unless it answers a health check`(line: String, count: Int) {
         #expect(Int(MetricsPage(Array(line.utf8)).failedRequests) == count)
     }
 
@@ -73,8 +71,7 @@ import Testing
             #"sglang:num_requests_total{is_streaming="true"} 3"#,
             #"sglang:num_requests_total{is_streaming="false"} 4"#,
         ])
-        #expect(
-            [metrics[.prefillSeconds], metrics[.transferSeconds], metrics[.requests]] == [2, 0, 7])
+        #expect([metrics[.prefillSeconds], metrics[.transferSeconds], metrics[.requests]] == [2, 0, 7])
     }
 
     @Test func `a window forgets old readings and resets, and an idle engine is read less often`() {
@@ -87,8 +84,7 @@ import Testing
             let now = Instant.zero + .seconds(step.second)
             window.add(read(["sglang:num_requests_total \(step.counter)"]), at: now)
             let due = [1, 3].map { window.isDue(at: now + MetricsWindow.interval * $0) }
-            #expect(
-                window.summary?[.requests] == step.rate && due == [step.isDueNext, true], "\(step)")
+            #expect(window.summary?[.requests] == step.rate && due == [step.isDueNext, true], "\(step)")
         }
     }
 }

@@ -11,9 +11,7 @@ import Testing
         ("{# a comment #}\n{{- '[gMASK]<sop>' -}}", "[gMASK]<sop>"), ("{{ bos_token }}", ""),
         ("{% for turn in messages %}<|user|>", ""), ("You are an assistant.", ""), ("", ""),
     ])
-    func `the prefix is what the chat template writes before everything else`(
-        template: String, prefix: String
-    ) {
+    func `the prefix is what the chat template writes before everything else`(template: String, prefix: String) {
         #expect(ModelPrefixes.prefix(ofTemplate: template) == prefix)
     }
 }

@@ -37,9 +37,7 @@ extension EnginesTests {
             #expect(bench.runToEnd())
         }
 
-        @Test func `a process whose main thread has ended still counts while another thread runs`()
-            throws
-        {
+        @Test func `a process whose main thread has ended still counts while another thread runs`() throws {
             let bench = try Workbench()
             let program =
                 "import ctypes, threading, time; threading.Thread(target=time.sleep, args=(1000,)).start(); "
@@ -54,9 +52,7 @@ extension EnginesTests {
             #expect(bench.runToEnd())
         }
 
-        @Test func `a shard without a record is abandoned, and the suggested command ends it`()
-            throws
-        {
+        @Test func `a shard without a record is abandoned, and the suggested command ends it`() throws {
             let bench = try Workbench()
             #expect(start(bench))
             bench.host.close()

@@ -19,8 +19,7 @@ extension EnginesTests {
             let path = "\(bench.state)/ascend"
             for kind in ["debug", "run"] { try Files.makeDirectories("\(path)/\(kind)/plog") }
             func write(_ name: String, _ text: String) throws {
-                try Files.replace(
-                    "\(path)/\(name)", with: Array(text.utf8), permissions: 0o600)
+                try Files.replace("\(path)/\(name)", with: Array(text.utf8), permissions: 0o600)
             }
             let own = getpid()
             try write(
@@ -32,16 +31,14 @@ extension EnginesTests {
                 "run/plog/plog-\(own)_1.log",
                 "[ERROR] HCCL(\(own),python3):2026-05-06-07:08:09.100.000 [a.cc:1]EI0016 tls\n")
             try write(
-                "debug/plog/plog-1_1.log",
-                "[ERROR] HCCL(1,python3):2026-05-06-07:08:01.100.000 [a.cc:1]EI0020 port\n")
+                "debug/plog/plog-1_1.log", "[ERROR] HCCL(1,python3):2026-05-06-07:08:01.100.000 [a.cc:1]EI0020 port\n")
             try write("debug/plog/notes.txt", "EI0008")
             let environment = [NamedValue("ASCEND_PROCESS_LOG_PATH", path)]
             let plog = try #require(PlogDirectory(environment, processID: own))
             let found = plog.read(until: 1_900_000_000_000_000, zone: 0)
             #expect(found.findings.map(\.kind) == ["EI0016", "EI0006"])
             #expect(found.failure == nil)
-            let filtered = PlogDirectory(
-                environment, processID: own, world: .init(secrets: ["link"]))
+            let filtered = PlogDirectory(environment, processID: own, world: .init(secrets: ["link"]))
             let lines = filtered?.read(until: 1_900_000_000_000_000, zone: 0).findings.map(\.line)
             #expect(lines?.last?.hasSuffix("EI0006 <secret>") == true)
         }
@@ -51,15 +48,11 @@ extension EnginesTests {
             let path = "\(bench.state)/ascend"
             try Files.makeDirectories("\(path)/debug/plog")
             for number in 0...15 {
-                let text = plog(
-                    getpid(), from: 100 + number, [number < 15 ? "ret=107030" : "EI0016 tls"])
-                try Files.replace(
-                    "\(path)/debug/plog/plog-\(getpid())_\(number).log", with: Array(text.utf8))
+                let text = plog(getpid(), from: 100 + number, [number < 15 ? "ret=107030" : "EI0016 tls"])
+                try Files.replace("\(path)/debug/plog/plog-\(getpid())_\(number).log", with: Array(text.utf8))
             }
-            let logs = PlogDirectory(
-                [NamedValue("ASCEND_PROCESS_LOG_PATH", path)], processID: getpid())
-            #expect(
-                logs?.read(until: 1_900_000_000_000_000, zone: 0).findings.last?.kind == "EI0016")
+            let logs = PlogDirectory([NamedValue("ASCEND_PROCESS_LOG_PATH", path)], processID: getpid())
+            #expect(logs?.read(until: 1_900_000_000_000_000, zone: 0).findings.last?.kind == "EI0016")
         }
 
         /// The log lines of one process, one millisecond apart.
@@ -90,14 +83,11 @@ extension EnginesTests {
         }
 
         /// The findings in CANN's logs after the end of the engine, and the resulting diagnosis.
-        private func judge(
-            _ bench: Workbench, _ texts: [(SchedulerProcess, String)]
-        ) throws -> FailureDiagnosis {
+        private func judge(_ bench: Workbench, _ texts: [(SchedulerProcess, String)]) throws -> FailureDiagnosis {
             for (scheduler, text) in texts {
                 let name = "plog-\(scheduler.identity.processID)_1.log"
                 try Files.replace(
-                    "\(bench.state)/ascend/debug/plog/\(name)", with: Array(text.utf8),
-                    permissions: 0o600)
+                    "\(bench.state)/ascend/debug/plog/\(name)", with: Array(text.utf8), permissions: 0o600)
             }
             bench.host.stop(bench.shard, grace: timeout)
             #expect(bench.runToEnd())
@@ -107,8 +97,7 @@ extension EnginesTests {
             return try #require(
                 Diagnoser.diagnose(
                     said.map {
-                        RankFinding(
-                            rank: NodeRank(1), node: NodeID("b"), finding: $0, time: $0.time)
+                        RankFinding(rank: NodeRank(1), node: NodeID("b"), finding: $0, time: $0.time)
                     }, nodes: [NodeID("a"), NodeID("b")]))
         }
 
@@ -140,19 +129,15 @@ extension EnginesTests {
             #expect(judged.accuser == NodeRank(1))
         }
 
-        @Test func `an error that blames no other rank is reported with its own rank and die`()
-            throws
-        {
+        @Test func `an error that blames no other rank is reported with its own rank and die`() throws {
             let bench = try Workbench()
             let one = try #require(try start(bench).first { $0.ranks == "TP5" })
-            let judged = try judge(
-                bench, [(one, plog(process(one), from: 100, ["EI0020: port 16666 is bound"]))])
+            let judged = try judge(bench, [(one, plog(process(one), from: 100, ["EI0020: port 16666 is bound"]))])
             #expect(judged.kind == "EI0020" && judged.rank == NodeRank(1))
             #expect(judged.worldRank == 5 && judged.die == 9)
         }
 
-        @Test func `the one line that blames a rank is found among the errors of all ranks`() throws
-        {
+        @Test func `the one line that blames a rank is found among the errors of all ranks`() throws {
             let bench = try Workbench()
             let schedulers = try start(bench)
             let all = [
@@ -167,8 +152,7 @@ extension EnginesTests {
                 [
                     " _________________________LINK_ERROR_INFO___________________________",
                     " | comm error, device[3]",
-                    " | 192.168.2.198(1) | 16666 | 192.168.2.199(7) | 0 | server | time out | "
-                        + "DISABLE |",
+                    " | 192.168.2.198(1) | 16666 | 192.168.2.199(7) | 0 | server | time out | " + "DISABLE |",
                 ])
             let judged = try judge(bench, texts)
             #expect(judged.kind == "EI0006" && judged.rank == NodeRank(0), "\(judged)")

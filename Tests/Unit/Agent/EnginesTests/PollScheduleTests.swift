@@ -16,14 +16,12 @@ import Testing
         return schedule
     }
 
-    @Test func `after a process ends, the next poll waits until the other processes have settled`()
-    {
+    @Test func `after a process ends, the next poll waits until the other processes have settled`() {
         var schedule = steady()
         #expect(schedule.ended(at: start) == start + PollSchedule.settleTime)
     }
 
-    /// The current poll may have counted the process before it ended. The next regular poll would
-    /// be 5 s later.
+    /// The current poll may have counted the process before it ended. The next regular poll would be 5 s later.
     @Test func `a process that ends during a poll causes another poll soon after it`() {
         var schedule = steady()
         _ = schedule.begins(at: start)

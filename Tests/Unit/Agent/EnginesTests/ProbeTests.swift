@@ -30,8 +30,7 @@ extension EnginesTests {
                 }
             }
             let endpoint = try #require(server.boundEndpoint)
-            let probe = EngineProbe(
-                try HTTPClient(loop), timeLimit: status == nil ? .milliseconds(300) : timeout)
+            let probe = EngineProbe(try HTTPClient(loop), timeLimit: status == nil ? .milliseconds(300) : timeout)
             var answer: ProbeResult?
             probe.probe(question, endpoint) { answer = $0 }
             _ = loop.run(within: timeout) { answer != nil }
@@ -44,21 +43,13 @@ extension EnginesTests {
             let (answer, request) = try ask(question, status: .ok)
             #expect(answer == .answers)
             let query = (request?.query ?? []).map { "\($0.name)=\($0.value)" }
-            let asked =
-                (request?.path ?? "") + (query.isEmpty ? "" : "?")
-                + query.joined(separator: "&")
+            let asked = (request?.path ?? "") + (query.isEmpty ? "" : "?") + query.joined(separator: "&")
             #expect(asked == question.endpoint.paths.first)
         }
 
-        @Test func `a probe distinguishes an engine that starts, an error and a missing answer`()
-            throws
-        {
-            #expect(
-                try ask(.readiness, status: .serviceUnavailable).answer
-                    == .starting("HTTP 503 loading weights"))
-            #expect(
-                try ask(.readiness, status: .internalServerError).answer
-                    == .erring("HTTP 500 loading weights"))
+        @Test func `a probe distinguishes an engine that starts, an error and a missing answer`() throws {
+            #expect(try ask(.readiness, status: .serviceUnavailable).answer == .starting("HTTP 503 loading weights"))
+            #expect(try ask(.readiness, status: .internalServerError).answer == .erring("HTTP 500 loading weights"))
             guard case .failing(let reason) = try ask(.liveness, status: nil).answer else {
                 Issue.record("silence was no failure")
                 return

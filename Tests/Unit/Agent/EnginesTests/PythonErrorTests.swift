@@ -10,10 +10,7 @@ extension EnginesTests {
     @Suite struct PythonErrorTests {
         /// A program, and the deciding line and the innermost function of its error.
         @Test(arguments: [
-            (
-                "try: {}[1]\nexcept KeyError: json.loads('')", "json.decoder.JSONDecodeError",
-                "raw_decode"
-            ),
+            ("try: {}[1]\nexcept KeyError: json.loads('')", "json.decoder.JSONDecodeError", "raw_decode"),
             ("ctypes.string_at(0)", "Fatal Python error: Segmentation fault", "string_at"),
             (
                 "try: json.loads('')\nexcept ValueError as e: error = e\nraise ExceptionGroup('g', [error])",
@@ -24,8 +21,7 @@ extension EnginesTests {
             program: String, line: String, function: String
         ) throws {
             let bench = try Workbench()
-            let start =
-                "import ctypes, json, resource; resource.setrlimit(resource.RLIMIT_CORE, (0, 0))\n"
+            let start = "import ctypes, json, resource; resource.setrlimit(resource.RLIMIT_CORE, (0, 0))\n"
             let spec = bench.spec(["python3", "-X", "faulthandler", "-c", start + program])
             bench.host.launch(bench.shard, spec, .command([]))
             #expect(bench.runToEnd())

@@ -1,5 +1,5 @@
-// The directory of a shard is removed, completely or in part, while its engine runs. The agent must
-// keep control of the engine.
+// The directory of a shard is removed, completely or in part, while its engine runs. The agent must keep control of the
+// engine.
 
 import Base
 import EventLoop
@@ -24,9 +24,7 @@ extension EnginesTests {
         }
 
         @Test(arguments: parts)
-        func `an agent that starts after a removal adopts the engine and can stop it`(
-            part: String
-        ) throws {
+        func `an agent that starts after a removal adopts the engine and can stop it`(part: String) throws {
             let bench = try Workbench()
             bench.launch(script: "exec sleep 1000")
             #expect(bench.runToStart())
@@ -43,9 +41,7 @@ extension EnginesTests {
             #expect(bench.end == .stopped(.signal(SIGTERM)))
         }
 
-        @Test func `a running agent learns how an engine ended, even without the shard directory`()
-            throws
-        {
+        @Test func `a running agent learns how an engine ended, even without the shard directory`() throws {
             let bench = try Workbench()
             bench.launch(script: "exec sleep 1000")
             #expect(bench.runToStart())
@@ -56,9 +52,7 @@ extension EnginesTests {
             #expect(bench.end == .exited(.signal(SIGKILL), logTail: []))
         }
 
-        @Test func `a running agent learns that a shim ended, even without the shard directory`()
-            throws
-        {
+        @Test func `a running agent learns that a shim ended, even without the shard directory`() throws {
             let bench = try Workbench()
             bench.launch(script: "exec sleep 1000")
             #expect(bench.runToStart())

@@ -12,8 +12,7 @@ extension EnginesTests {
     @Suite struct RouterClients {
         private let router = "http://127.0.0.1:6688/workers"
 
-        @Test func `a POST goes to the next path after a 404, and that path is remembered`() throws
-        {
+        @Test func `a POST goes to the next path after a 404, and that path is remembered`() throws {
             let loop = try Loop()
             var seen: [String] = []
             let server = try HTTPServer(loop, listen: .tcp(Endpoint(host: "127.0.0.1", port: 0))) {
@@ -41,13 +40,11 @@ extension EnginesTests {
                 $1.respond(HTTPResponse(.ok))
             }
             defer { server.close() }
-            let shard = ShardID(
-                group: GroupName("mixed-0"), generation: Generation(1), rank: .master)
+            let shard = ShardID(group: GroupName("mixed-0"), generation: Generation(1), rank: .master)
             var addresses = CanaryClient.Addresses()
             (addresses.http[shard], addresses.apiKey) = (server.boundEndpoint, "key")
             let client = CanaryClient(loop, try HTTPClient(loop))
-            let call = CanaryCall(
-                CanaryRoute(shard), request: 1, question: 0, slot: 0, rank: nil, wait: .seconds(30))
+            let call = CanaryCall(CanaryRoute(shard), request: 1, question: 0, slot: 0, rank: nil, wait: .seconds(30))
             var answer: CanaryAnswer?
             client.send(call, to: addresses) { answer = $0 }
             #expect(loop.run(within: timeout) { answer != nil })
@@ -67,8 +64,7 @@ extension EnginesTests {
         @Test(arguments: [(Role.decode, "decode"), (.mixed, "regular")])
         func `other workers are added with their type only`(role: Role, kind: String) throws {
             let worker = RouterWorker(url: "http://a:8001", role: role, bootstrapPort: nil)
-            let body = try JSONValue(
-                parsing: RouterClient.request(.add(worker), to: router).body)
+            let body = try JSONValue(parsing: RouterClient.request(.add(worker), to: router).body)
             #expect(body["worker_type"]?.stringValue == kind)
             #expect(body["bootstrap_port"] == nil)
         }
@@ -82,9 +78,7 @@ extension EnginesTests {
         @Test func `the list of workers is parsed, and an invalid list is an error`() {
             let body = #"{"workers":[{"id":"7","url":"http://a","load":0}],"total":1}"#
             let list = HTTPResponse.text(body)
-            #expect(
-                RouterClient.answer(.success(list), to: .list)
-                    == .listed([.init(identity: "7", url: "http://a")]))
+            #expect(RouterClient.answer(.success(list), to: .list) == .listed([.init(identity: "7", url: "http://a")]))
             guard case .failed = RouterClient.answer(.success(.text("no")), to: .list) else {
                 Issue.record("no list was read as one")
                 return
@@ -94,9 +88,7 @@ extension EnginesTests {
         @Test func `an order that the router refuses has failed`() {
             let refusal = HTTPResponse.text("no such worker", status: .notFound)
             let call = RouterCall.remove(identity: "7", url: "http://a")
-            #expect(
-                RouterClient.answer(.success(refusal), to: call)
-                    == .failed("HTTP 404: no such worker"))
+            #expect(RouterClient.answer(.success(refusal), to: call) == .failed("HTTP 404: no such worker"))
         }
     }
 }

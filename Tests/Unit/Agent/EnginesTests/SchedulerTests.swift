@@ -74,9 +74,7 @@ extension EnginesTests {
             #expect(bench.runToEnd())
         }
 
-        @Test func `if the main process ends, the schedulers that end with it are not reported`()
-            throws
-        {
+        @Test func `if the main process ends, the schedulers that end with it are not reported`() throws {
             let bench = try Workbench()
             start(bench)
             kill(try #require(bench.startedProcess), SIGKILL)

@@ -25,9 +25,7 @@ import Testing
     @Test(arguments: [
         ["python3", "-u", "-m", "serve"], ["serve.py"], ["env", "python3", "serve.py"],
     ])
-    func `a Python program gets its key, which the process list does not show`(command: [String])
-        throws
-    {
+    func `a Python program gets its key, which the process list does not show`(command: [String]) throws {
         let bench = try Workbench()
         let directory = bench.pidFile + ".python"
         let program = """
@@ -54,12 +52,9 @@ import Testing
         #expect(bench.end == .exited(.code(0), logTail: ["__main__ True <secret>", "False"]))
     }
 
-    @Test func `a program that is not Python keeps its arguments, and its log has a warning`()
-        throws
-    {
+    @Test func `a program that is not Python keeps its arguments, and its log has a warning`() throws {
         let bench = try Workbench()
-        bench.host.launch(
-            bench.shard, bench.spec(["echo", "-m", "0", "--api-key", "key-value"]), .sglang)
+        bench.host.launch(bench.shard, bench.spec(["echo", "-m", "0", "--api-key", "key-value"]), .sglang)
         #expect(bench.runToEnd())
         let warning =
             "glm-agent: warning: `ps` shows the secret arguments of this command. "

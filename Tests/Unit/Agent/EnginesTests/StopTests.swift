@@ -1,5 +1,5 @@
-// Stopping an engine: first SIGTERM, then SIGKILL for all its processes. The end is reported only
-// when no process is left.
+// Stopping an engine: first SIGTERM, then SIGKILL for all its processes. The end is reported only when no process is
+// left.
 
 import Base
 import EventLoop
@@ -24,8 +24,7 @@ extension EnginesTests {
 
         @Test func `processes that ignore SIGTERM are killed after the grace period`() throws {
             let bench = try Workbench()
-            bench.launch(
-                script: "trap '' TERM\n" + Script.stubbornTree + "while :; do sleep 0.05; done")
+            bench.launch(script: "trap '' TERM\n" + Script.stubbornTree + "while :; do sleep 0.05; done")
             #expect(bench.runToStart() && bench.run { bench.pids.count == 4 })
             #expect(bench.livingPids.count == 4)
             let begin = bench.loop.now
@@ -105,9 +104,7 @@ extension EnginesTests {
 
         @Test func `orphaned child processes are reaped while the engine runs`() throws {
             let bench = try Workbench()
-            bench.launch(
-                script: "for i in 1 2 3 4 5; do (setsid bash -c 'note; exit 1' &); done; "
-                    + "exec sleep 1000")
+            bench.launch(script: "for i in 1 2 3 4 5; do (setsid bash -c 'note; exit 1' &); done; " + "exec sleep 1000")
             #expect(bench.runToStart() && bench.run { bench.pids.count == 6 })
             let shim = try #require(bench.shim)
             // Only the engine is left below the shim. There are no zombies.

@@ -28,12 +28,8 @@ extension EventLoopTests {
         }
 
         @Test
-        func `a child process gets its own environment, and its output is read`()
-            throws
-        {
-            let result = try run(
-                "echo $WORD; env | grep -c WORD",
-                environment: ["WORD": "ß", "PATH": "/usr/bin:/bin"])
+        func `a child process gets its own environment, and its output is read`() throws {
+            let result = try run("echo $WORD; env | grep -c WORD", environment: ["WORD": "ß", "PATH": "/usr/bin:/bin"])
             #expect(result.output == "ß\n1\n")
             #expect(result.exit == .exited(code: 0))
         }
@@ -41,9 +37,7 @@ extension EventLoopTests {
         @Test func `a signal ends a child process and is reported`() throws {
             let loop = try Loop()
             var exit: ChildExit?
-            let child = try ChildProcess(
-                loop, ChildSpecification(executable: "sleep", arguments: ["60"])
-            ) { exit = $0 }
+            let child = try ChildProcess(loop, ChildSpecification(executable: "sleep", arguments: ["60"])) { exit = $0 }
             try child.kill(SIGTERM)
             #expect(loop.run(within: timeout) { exit != nil })
             #expect(exit == .signalled(SIGTERM))

@@ -1,5 +1,4 @@
-// Real sockets, child processes and files. The suites run one after the other because they count
-// open files.
+// Real sockets, child processes and files. The suites run one after the other because they count open files.
 
 import Base
 import EventLoop

@@ -52,8 +52,7 @@ extension EventLoopTests {
 
         @Test func `an error names the operation, the path and the error code`() throws {
             let error = #expect(throws: UVError.self) { try Files.read("/no/such/file") }
-            #expect(
-                error?.description == "open /no/such/file: no such file or directory (ENOENT)")
+            #expect(error?.description == "open /no/such/file: no such file or directory (ENOENT)")
             let tooLarge = #expect(throws: UVError.self) {
                 try Files.read("/proc/self/status", limitBytes: 3)
             }
@@ -73,9 +72,7 @@ extension EventLoopTests {
             }
         }
 
-        @Test func `queued work runs in order, and its results are delivered on the event loop`()
-            throws
-        {
+        @Test func `queued work runs in order, and its results are delivered on the event loop`() throws {
             try withDirectory { directory in
                 let loop = try Loop()
                 var queue: FileQueue? = FileQueue(loop)

@@ -17,10 +17,7 @@ extension EventLoopTests {
             var clientClosed: StreamCloseReason?
             var serverClosed: StreamCloseReason?
 
-            init(
-                on endpoint: Endpoint = loopback, from localHost: String? = nil,
-                halfClose: Bool = false
-            ) throws {
+            init(on endpoint: Endpoint = loopback, from localHost: String? = nil, halfClose: Bool = false) throws {
                 loop = try Loop()
                 let accepted = Recorder<StreamConnection>()
                 listener = try StreamListener(loop, on: endpoint) { accepted.record($0) }
@@ -35,8 +32,7 @@ extension EventLoopTests {
                     case .closed(let reason): self?.clientClosed = reason
                     }
                 }
-                try #require(
-                    loop.run(within: timeout) { opened && !accepted.values.isEmpty })
+                try #require(loop.run(within: timeout) { opened && !accepted.values.isEmpty })
                 server = accepted.values.first
                 server?.allowsHalfClose = halfClose
                 server?.start { [weak self] event in
@@ -166,8 +162,8 @@ extension EventLoopTests {
         }
 
         @Test func `a connection attempt without an answer times out`() throws {
-            // If the backlog is full, the kernel drops further SYN packets. On loopback there is no
-            // other way to get no answer.
+            // If the backlog is full, the kernel drops further SYN packets. On loopback there is no other way to get no
+            // answer.
             let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
             defer { close(descriptor) }
             try #require(listen(descriptor, 0) == 0)
@@ -206,8 +202,7 @@ extension EventLoopTests {
             let error = #expect(throws: UVError.self) {
                 try StreamListener(loop, on: endpoint) { _ in }
             }
-            #expect(
-                error?.description == "listen on \(endpoint): address already in use (EADDRINUSE)")
+            #expect(error?.description == "listen on \(endpoint): address already in use (EADDRINUSE)")
         }
 
         @Test func `a Unix socket has its permissions and transfers data`() throws {

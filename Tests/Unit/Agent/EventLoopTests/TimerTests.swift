@@ -56,8 +56,7 @@ extension EventLoopTests {
             let impatient = Impatient(loop)
             impatient.timer?.arm(at: .zero)
             try #require(write(descriptors[1], "x", 1) == 1)
-            #expect(
-                loop.run(within: timeout) { impatient.turns > 3 && !heard.values.isEmpty })
+            #expect(loop.run(within: timeout) { impatient.turns > 3 && !heard.values.isEmpty })
             watcher.stop()
             impatient.timer = nil
         }

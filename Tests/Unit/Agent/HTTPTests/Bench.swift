@@ -36,10 +36,7 @@ final class Bench {
     }
 
     /// Runs the loop until the condition holds. Fails the test after the timeout.
-    func wait(
-        for what: String, sourceLocation: SourceLocation = #_sourceLocation,
-        until condition: () -> Bool
-    ) {
+    func wait(for what: String, sourceLocation: SourceLocation = #_sourceLocation, until condition: () -> Bool) {
         let holds = loop.run(within: timeout, until: condition)
         #expect(holds, "waited in vain for \(what)", sourceLocation: sourceLocation)
     }

@@ -26,8 +26,7 @@ import Testing
 
     @Test func `a host name without an address is reported as unresolved`() throws {
         let bench = try Bench { _, _ in }
-        let result = try bench.result(
-            HTTPClientRequest(.get, "http://no-such-host.invalid/", timeout: .seconds(4)))
+        let result = try bench.result(HTTPClientRequest(.get, "http://no-such-host.invalid/", timeout: .seconds(4)))
         #expect(result.cause == .unresolved || result.cause == .timedOut, "\(result)")
     }
 
@@ -105,8 +104,7 @@ import Testing
             #expect(try response.get().bodyText == String(number))
         }
         _ = bench.loop.run(within: .milliseconds(50)) { false }
-        // Other tests in this process open files at the same time. A leak would show five hundred
-        // times.
+        // Other tests in this process open files at the same time. A leak would show five hundred times.
         #expect(openDescriptors() < before + 250)
     }
 
@@ -115,8 +113,7 @@ import Testing
         _ = try bench.result(HTTPClientRequest(.get, bench.url("/"))).get()
         _ = bench.loop.run(within: .milliseconds(50)) { false }
         var turns = 0
-        // This run itself wakes the loop every ten milliseconds. More turns would come from the
-        // server or client.
+        // This run itself wakes the loop every ten milliseconds. More turns would come from the server or client.
         _ = bench.loop.run(within: .milliseconds(500)) {
             turns += 1
             return false

@@ -20,8 +20,7 @@ import Testing
         let result = try bench.result(HTTPClientRequest(.post, bench.url("/"), body: body))
         switch bytes {
         case 1000: #expect(try result.get().status == .ok)
-        // The server does not read such a long body to its end, so the connection may close before
-        // the answer arrives.
+        // The server does not read such a long body to its end, so the connection may close before the answer arrives.
         case 1 << 25 where result.cause == .reset: break
         default: #expect(try result.get().status == .contentTooLarge)
         }
@@ -46,16 +45,11 @@ import Testing
     }
 
     @Test(arguments: [
-        (
-            "GET / HTTP/1.1\r\nHost: x\r\nX-Long: \(String(repeating: "a", count: 99_999))\r\n\r\n",
-            "431"
-        ),
+        ("GET / HTTP/1.1\r\nHost: x\r\nX-Long: \(String(repeating: "a", count: 99_999))\r\n\r\n", "431"),
         ("BREW /pot HTTP/1.1\r\nHost: x\r\n\r\n", "501"),
         ("GET / HTTP/1.1\r\n\r\n", "400"),
     ])
-    func `an invalid or unsupported request is refused with the right status`(
-        request: String, status: String
-    ) throws {
+    func `an invalid or unsupported request is refused with the right status`(request: String, status: String) throws {
         let bench = try bench()
         let raw = try RawConnection(to: #require(bench.server.boundEndpoint))
         raw.send(request)
@@ -134,9 +128,7 @@ import Testing
         (.unix(path: "/tmp/\(String(repeating: "x", count: 200))", mode: 0o600), "ENAMETOOLONG"),
         (.unix(path: "/nonexistent/agent.sock", mode: 0o600), "ENOENT"),
     ])
-    func `an address that cannot be used is refused with the reason`(
-        address: HTTPListenAddress, name: String
-    ) throws {
+    func `an address that cannot be used is refused with the reason`(address: HTTPListenAddress, name: String) throws {
         let loop = try Loop()
         defer { loop.close() }
         let error = #expect(throws: UVError.self) {

@@ -10,11 +10,9 @@ import Testing
         var seen: HTTPRequest?
         let bench = try Bench { request, responder in
             seen = request
-            responder.respond(
-                HTTPResponse(.ok, headers: ["X-Answer": "yes"], body: request.body.reversed()))
+            responder.respond(HTTPResponse(.ok, headers: ["X-Answer": "yes"], body: request.body.reversed()))
         }
-        var request = HTTPClientRequest(
-            method, bench.url("/a/b%20c?follow&group=prefill-0&x=%26"), body: [1, 2, 0, 3])
+        var request = HTTPClientRequest(method, bench.url("/a/b%20c?follow&group=prefill-0&x=%26"), body: [1, 2, 0, 3])
         request.headers.append("X-Token", "s3cret")
         request.headers.append("X-Empty", "")
         let response = try bench.result(request).get()

@@ -11,9 +11,7 @@ import Testing
         var closed = 0
     }
 
-    private func bench(
-        _ streams: Streams, limits: HTTPServerLimits = .init()
-    ) throws -> Bench {
+    private func bench(_ streams: Streams, limits: HTTPServerLimits = .init()) throws -> Bench {
         try Bench(limits: limits) { _, responder in
             let stream = responder.stream(headers: ["Content-Type": "text/event-stream"])
             stream.onClosed { streams.closed += 1 }

@@ -44,9 +44,7 @@ struct AscendEnvironmentTests {
     }
 
     @Test(arguments: ["cann", "toolkit", "both"])
-    func `both CANN layouts give the same environment, with NNAL's script after CANN's`(
-        layout: String
-    ) throws {
+    func `both CANN layouts give the same environment, with NNAL's script after CANN's`(layout: String) throws {
         let node = try PretendNode(["layout": layout])
         let made = try make(environment(node))
         let home = try #require(value("ASCEND_HOME_PATH", made))
@@ -69,9 +67,7 @@ struct AscendEnvironmentTests {
         #expect(made.value?.missing == [])
     }
 
-    @Test func `from the agent's environment, only variables such as HOME and LANG are inherited`()
-        throws
-    {
+    @Test func `from the agent's environment, only variables such as HOME and LANG are inherited`() throws {
         let node = try PretendNode()
         let agent = [
             "LD_LIBRARY_PATH": "/of/the/agent", "HCCL_BUFFSIZE": "1", "https_proxy": "http://x",
@@ -85,9 +81,7 @@ struct AscendEnvironmentTests {
         #expect(try #require(made.value).variables.allSatisfy { !$0.value.contains("agent") })
     }
 
-    @Test func `nodes with the same scripts have the same hash, whatever paths their agents use`()
-        throws
-    {
+    @Test func `nodes with the same scripts have the same hash, whatever paths their agents use`() throws {
         let node = try PretendNode()
         let one = try make(environment(node))
         let other = try make(environment(node, agent: ["PATH": "/opt/bin:/usr/bin", "HOME": "/x"]))
@@ -130,9 +124,7 @@ struct AscendEnvironmentTests {
         #expect(try make(environment(PretendNode()), from: []).gap?.kind == .notAsked)
     }
 
-    @Test func `a missing script is reported, and the others are sourced`()
-        throws
-    {
+    @Test func `a missing script is reported, and the others are sourced`() throws {
         let node = try PretendNode()
         try Files.remove(node.directory + "/usr/local/Ascend/nnal/atb/set_env.sh")
         let made = try make(environment(node))

@@ -10,12 +10,9 @@ import Testing
 
 @Suite(.serialized)
 struct CommandRunnerTests {
-    private func run(
-        _ script: String, within limit: Duration = timeout
-    ) throws -> Result<CommandResult, Gap> {
+    private func run(_ script: String, within limit: Duration = timeout) throws -> Result<CommandResult, Gap> {
         let loop = try Loop()
-        let runner = CommandRunner(
-            loop, root: HostRoot(), environment: ["PATH": "/usr/bin:/bin", "WORD": "ß"])
+        let runner = CommandRunner(loop, root: HostRoot(), environment: ["PATH": "/usr/bin:/bin", "WORD": "ß"])
         var answer: Result<CommandResult, Gap>?
         runner.run("/bin/sh", ["-c", script], within: limit) { answer = $0 }
         #expect(answer == nil, "it was answered before it was asked")

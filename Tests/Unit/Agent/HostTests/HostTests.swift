@@ -1,5 +1,4 @@
-// The real /proc, real processes and real sockets. Host settings are changed only in a test
-// directory.
+// The real /proc, real processes and real sockets. Host settings are changed only in a test directory.
 
 import Ascend
 import Base
@@ -27,10 +26,8 @@ struct HostTests {
 
     @Test func `a reused process number does not identify the earlier process`() throws {
         let own = try #require(ProcessIdentity.current)
-        let earlier = ProcessIdentity(
-            processID: own.processID, startTicks: own.startTicks - 1, boot: own.boot)
-        let otherBoot = ProcessIdentity(
-            processID: own.processID, startTicks: own.startTicks, boot: "another")
+        let earlier = ProcessIdentity(processID: own.processID, startTicks: own.startTicks - 1, boot: own.boot)
+        let otherBoot = ProcessIdentity(processID: own.processID, startTicks: own.startTicks, boot: "another")
         for nonMember in [earlier, otherBoot] {
             #expect(!nonMember.isAlive)
             // This signal would end the test if it reached this process.
@@ -38,8 +35,7 @@ struct HostTests {
         }
     }
 
-    @Test(
-        arguments: [("kthreadd", [1, 2, 40]), ("bash", [1, 2, 3, 4, 40])] as [(String, [Int32])])
+    @Test(arguments: [("kthreadd", [1, 2, 40]), ("bash", [1, 2, 3, 4, 40])] as [(String, [Int32])])
     func `the children of process 2 are left out only if they are kernel threads`(
         name: String, expected: [Int32]
     ) throws {
@@ -55,20 +51,15 @@ struct HostTests {
     @Test(
         arguments: [(nil, ["--ulimit=core=0"]), (["--ulimit=core=-1"], ["--ulimit=core=-1"])]
             as [([String]?, [String])])
-    func `a container writes no core dump unless the operator allows it`(
-        options: [String]?, expected: [String]
-    ) {
-        let container = Container(
-            ContainerImage(name: "a:1", dockerOptions: options), root: HostRoot())
+    func `a container writes no core dump unless the operator allows it`(options: [String]?, expected: [String]) {
+        let container = Container(ContainerImage(name: "a:1", dockerOptions: options), root: HostRoot())
         #expect(container.running(["true"]).filter { $0.contains("--ulimit=core") } == expected)
     }
 
     @Test func `a signal reaches a process until the process has ended`() throws {
         let loop = try Loop()
         var exit: ChildExit?
-        let child = try ChildProcess(
-            loop, ChildSpecification(executable: "sleep", arguments: ["1000"])
-        ) { exit = $0 }
+        let child = try ChildProcess(loop, ChildSpecification(executable: "sleep", arguments: ["1000"])) { exit = $0 }
         let identity = try #require(ProcessIdentity(of: child.pid))
         #expect(ProcessTable().descendants(of: getpid()).contains { $0.identity == identity })
         #expect(identity.send(signal: SIGTERM))
@@ -97,18 +88,14 @@ struct HostTests {
         loop.run()
     }
 
-    @Test func `the holder of a port is found by its address or by the address for all interfaces`()
-        throws
-    {
+    @Test func `the holder of a port is found by its address or by the address for all interfaces`() throws {
         let loop = try Loop()
         defer { loop.close() }
         let own = try StreamListener(loop, on: Endpoint(host: "127.77.1.1", port: 0)) { $0.close() }
         defer { own.close() }
         let port = try #require(own.endpoint?.port)
         let holder = "process \(getpid()) ("
-        #expect(
-            SocketHolder.describe(Endpoint(host: "127.77.1.1", port: port))?.hasPrefix(holder)
-                == true)
+        #expect(SocketHolder.describe(Endpoint(host: "127.77.1.1", port: port))?.hasPrefix(holder) == true)
         #expect(SocketHolder.describe(Endpoint(host: "127.77.1.2", port: port)) == nil)
         #expect(SocketHolder.describe(Endpoint(host: "::1", port: port)) == nil)
         #expect(
@@ -117,22 +104,17 @@ struct HostTests {
         let all = try StreamListener(loop, on: Endpoint(host: "0.0.0.0", port: 0)) { $0.close() }
         defer { all.close() }
         let common = try #require(all.endpoint?.port)
-        #expect(
-            SocketHolder.describe(Endpoint(host: "127.77.1.2", port: common))?.hasPrefix(holder)
-                == true)
+        #expect(SocketHolder.describe(Endpoint(host: "127.77.1.2", port: common))?.hasPrefix(holder) == true)
     }
 
-    @Test func `another process's command line is shown on one line without control characters`()
-        throws
-    {
+    @Test func `another process's command line is shown on one line without control characters`() throws {
         let loop = try Loop()
         let child = try ChildProcess(
             loop,
             ChildSpecification(
                 executable: "/bin/bash",
                 arguments: [
-                    // The shell starts no child process. A child could outlive it and keep the
-                    // test's output open.
+                    // The shell starts no child process. A child could outlive it and keep the test's output open.
                     "-c", "kill -STOP $$; :", "a\nb\u{1B}[2J", String(repeating: "x", count: 200),
                 ])
         ) { _ in }
@@ -161,8 +143,7 @@ struct HostTests {
     }
 
     @Test func `a network interface is found by any of its addresses`() {
-        let link = HostInterface(
-            name: "enp1", addresses: ["10.0.0.5", "fe80::1"], isUp: true, isLoopback: false)
+        let link = HostInterface(name: "enp1", addresses: ["10.0.0.5", "fe80::1"], isUp: true, isLoopback: false)
         let facts = HostFacts(interfaces: [link])
         #expect(facts.interface(of: "fe80::1")?.name == "enp1")
         #expect(facts.interface(of: "10.0.0.6") == nil)
@@ -170,9 +151,7 @@ struct HostTests {
 
     // MARK: - The service manager
 
-    private func receiveDatagram(
-        at name: String, _ send: () -> Void
-    ) throws -> String {
+    private func receiveDatagram(at name: String, _ send: () -> Void) throws -> String {
         let descriptor = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue), 0)
         defer { close(descriptor) }
         try #require(ServiceNotifier.address(name)?.bind(descriptor) == 0)
@@ -183,9 +162,7 @@ struct HostTests {
     }
 
     @Test(arguments: ServiceNotifier.Message.allCases)
-    func `each message to the service manager is one datagram`(message: ServiceNotifier.Message)
-        throws
-    {
+    func `each message to the service manager is one datagram`(message: ServiceNotifier.Message) throws {
         for name in ["/tmp/glm-host-notify-\(getpid())", "@glm-host-notify-\(getpid())"] {
             defer { unlink(name) }
             let text = try receiveDatagram(at: name) {

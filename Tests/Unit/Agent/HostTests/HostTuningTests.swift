@@ -1,5 +1,5 @@
-// Host settings are changed only where they differ, and later restored. The tests use a directory
-// that looks like /proc/sys and /sys.
+// Host settings are changed only where they differ, and later restored. The tests use a directory that looks like
+// /proc/sys and /sys.
 
 import Ascend
 import Base
@@ -9,8 +9,7 @@ import Testing
 
 @testable import Host
 
-/// A directory that looks like `/proc/sys` and `/sys`, and a state directory. Both are removed with
-/// this object.
+/// A directory that looks like `/proc/sys` and `/sys`, and a state directory. Both are removed with this object.
 private final class TunedTree {
     let root: String
     var state: String { root + "/state" }
@@ -68,8 +67,7 @@ private func ports(_ text: String) throws -> PortSet { PortSet(try PortRange.lis
         #expect(
             tree.tuner.differences(from: wanted).map(\.description) == [
                 "vm.swappiness=0: /proc/sys/vm/swappiness is 60",
-                "net.ipv4.conf.eth0/5.forwarding=1: "
-                    + "/proc/sys/net/ipv4/conf/eth0.5/forwarding is 0",
+                "net.ipv4.conf.eth0/5.forwarding=1: " + "/proc/sys/net/ipv4/conf/eth0.5/forwarding is 0",
                 "CPU governor performance: \(TunedTree.cpu0) is powersave",
                 "reserved ports 5000,60000-60031: \(TunedTree.ports) is empty",
             ])
@@ -165,17 +163,13 @@ private func ports(_ text: String) throws -> PortSet { PortSet(try PortRange.lis
         #expect(try tree.text(TunedTree.ports) == "9999")
     }
 
-    @Test func `missing reserved ports are reported only if outgoing connections may take them`()
-        throws
-    {
+    @Test func `missing reserved ports are reported only if outgoing connections may take them`() throws {
         let tree = try TunedTree()
         try tree.set("/proc/sys/net/ipv4/ip_local_port_range", "32768\t60999")
         let low = HostSetting.reservedPorts(try ports("5000-5013"))
         #expect(tree.tuner.differences(from: [low]).isEmpty)
         let both = HostSetting.reservedPorts(try ports("5000-5013,60000-60031"))
-        #expect(
-            tree.tuner.differences(from: [both]).map(\.wanted)
-                == [.reservedPorts(try ports("60000-60031"))])
+        #expect(tree.tuner.differences(from: [both]).map(\.wanted) == [.reservedPorts(try ports("60000-60031"))])
         #expect(tree.tuning.apply([both]).isEmpty)
         #expect(try tree.text(TunedTree.ports) == "5000-5013,60000-60031")
     }

@@ -17,8 +17,7 @@ struct InventoryTests {
     ) throws -> NodeInventory {
         let loop = try Loop()
         let collector = InventoryCollector(
-            loop, root: HostRoot(node.directory), environment: environment ?? node.environment,
-            toolLimit: limit)
+            loop, root: HostRoot(node.directory), environment: environment ?? node.environment, toolLimit: limit)
         var inventory: NodeInventory?
         collector.collect(request) { inventory = $0 }
         #expect(inventory == nil, "it was told before it was asked")
@@ -42,8 +41,7 @@ struct InventoryTests {
 
     @Test func `the inventory of a healthy node is complete`() throws {
         let node = try PretendNode()
-        let found = try inventory(
-            node, InventoryRequest(weights: "/data/glm-5.1"))
+        let found = try inventory(node, InventoryRequest(weights: "/data/glm-5.1"))
         #expect(found.hostName == "a3-3")
         #expect(found.toolVersion == .known("25.5.2"))
         let dies = try #require(found.dies.value)
@@ -77,8 +75,7 @@ struct InventoryTests {
         #expect(found.software.driver == .known("25.5.2"))
         #expect(found.software.firmware == .known("7.8.0.5.216"))
         #expect(found.software.cann.map(\.version) == [.known("8.5.1")])
-        #expect(
-            found.software.cann.first?.environmentScript == "/usr/local/Ascend/cann/set_env.sh")
+        #expect(found.software.cann.first?.environmentScript == "/usr/local/Ascend/cann/set_env.sh")
         #expect(found.software.hccl == .known("8.5.1"))
         #expect(found.software.nnal == .known("8.5.1.B031"))
         #expect(found.software.package("torch_npu") == "2.10.0")
@@ -125,9 +122,7 @@ struct InventoryTests {
     }
 
     @Test(arguments: ["25", "26"])
-    func `a leftover process is found by its dies and by its open device files`(format: String)
-        throws
-    {
+    func `a leftover process is found by its dies and by its open device files`(format: String) throws {
         let found = try inventory([
             "format": format, "blank_names": "1",
             "processes": "4711:4:58953:sglang 4712:4:131:sglang 4712:5:58810:sglang",
@@ -145,9 +140,7 @@ struct InventoryTests {
         #expect(found.digest.heldDies == [DieID(4), DieID(5)])
     }
 
-    @Test func `if a process has no memory figure, only that process is missing from the dies`()
-        throws
-    {
+    @Test func `if a process has no memory figure, only that process is missing from the dies`() throws {
         let found = try inventory(["processes": "4711:4:58953:sglang", "memory_na": "1"])
         #expect(found.dies.value?.count == 16)
         #expect(found.dies.value?[4].processes.isEmpty == true)
@@ -168,8 +161,7 @@ struct InventoryTests {
         #expect(found.holders.value?.map(\.processID) == [813])
     }
 
-    @Test func `the check of every minute reads open files only if a die seems to be free`() throws
-    {
+    @Test func `the check of every minute reads open files only if a die seems to be free`() throws {
         let node = try PretendNode()
         try #require(symlink("/dev/davinci3", "\(node.directory)/proc/1/fd/9") == 0)
         #expect(try inventory(node, InventoryRequest(scope: .dies)).digest.heldDies == [DieID(3)])
@@ -191,9 +183,7 @@ struct InventoryTests {
     @Test func `a VNIC that is down and a different TLS switch are detected`() throws {
         let dies = try #require(try inventory(["vnic_down": "7", "tls_on": "2 3"]).dies.value)
         #expect(dies.filter { $0.fabric.vnic.value?.link == .down }.map(\.id) == [DieID(7)])
-        #expect(
-            dies.filter { $0.fabric.isTLSEnabled == .known(true) }.map(\.id)
-                == [DieID(2), DieID(3)])
+        #expect(dies.filter { $0.fabric.isTLSEnabled == .known(true) }.map(\.id) == [DieID(2), DieID(3)])
     }
 
     @Test func `a card that is missing on the bus is missing in all lists`() throws {
@@ -228,8 +218,7 @@ struct InventoryTests {
         let node = try PretendNode([
             "layout": "both", "cann": "9.0.0", "cann_toolkit": "8.3.RC1", "npu_smi": "missing",
         ])
-        let found = try inventory(
-            node, InventoryRequest(sources: ["/usr/local/Ascend/\(script)"]))
+        let found = try inventory(node, InventoryRequest(sources: ["/usr/local/Ascend/\(script)"]))
         #expect(found.software.cann.count == 2)
         #expect(found.software.cann.first?.version == .known(version))
         #expect(found.software.hccl == .known(version))
@@ -291,8 +280,7 @@ struct InventoryTests {
     @Test func `before a launch, only values that may have changed are read again`() throws {
         let node = try PretendNode()
         let loop = try Loop()
-        let collector = InventoryCollector(
-            loop, root: HostRoot(node.directory), environment: node.environment)
+        let collector = InventoryCollector(loop, root: HostRoot(node.directory), environment: node.environment)
         func collect(_ scope: InventoryRequest.Scope) throws -> (NodeInventory, [String]) {
             let before = node.calls.count
             var found: NodeInventory?
@@ -313,15 +301,12 @@ struct InventoryTests {
         #expect(found.weights.value?.files.count == 5)
         try node.set(["alarm": "5", "vnic_down": "3"])
         let (ill, _) = try collect(.launch)
-        #expect(
-            ill.dies.value?[5].health == .alarm
-                && ill.dies.value?[3].fabric.vnic.value?.link == .down)
+        #expect(ill.dies.value?[5].health == .alarm && ill.dies.value?[3].fabric.vnic.value?.link == .down)
         try node.set(["alarm": ""])
         #expect(try collect(.whole).0.dies.value?[5].errorCodes == .known([]))
     }
 
-    @Test func `slow npu-smi calls run one after the other, and all their answers are used`() throws
-    {
+    @Test func `slow npu-smi calls run one after the other, and all their answers are used`() throws {
         let node = try PretendNode(["npu_smi_delay": "0.05"])
         let found = try inventory(node)
         #expect(found.dies.value?.allSatisfy { $0.place.value != nil } == true)
@@ -329,9 +314,7 @@ struct InventoryTests {
         #expect(node.calls.filter { $0.hasPrefix("npu-smi") }.count == 2 + 3 * 16)
     }
 
-    @Test func `on a machine without NPU tools and files, the inventory reports gaps and no error`()
-        throws
-    {
+    @Test func `on a machine without NPU tools and files, the inventory reports gaps and no error`() throws {
         let node = try PretendNode(["npu_smi": "missing"])
         try Files.removeTree("\(node.directory)/usr")
         try Files.removeTree("\(node.directory)/proc")
@@ -366,8 +349,7 @@ struct InventoryTests {
     @Test func `a ping over the device network succeeds or fails per address`() throws {
         let node = try PretendNode(["unreachable": "192.4.2.197", "bad_plane": "192.4.2.195"])
         let loop = try Loop()
-        let collector = InventoryCollector(
-            loop, root: HostRoot(node.directory), environment: node.environment)
+        let collector = InventoryCollector(loop, root: HostRoot(node.directory), environment: node.environment)
         var healthy: [String: Bool?] = [:]
         for address in ["192.4.2.199", "192.4.2.197", "192.4.2.195"] {
             collector.ping(from: DieID(0), to: address) {
@@ -387,9 +369,7 @@ struct InventoryTests {
         let found = try inventory(node, InventoryRequest(weights: "/data/glm-5.1"))
         let text = found.json.pretty
         #expect(try NodeInventory(json: JSONValue(parsing: text)) == found)
-        #expect(
-            try InventoryDigest(json: JSONValue(parsing: found.digest.json.compact)) == found.digest
-        )
+        #expect(try InventoryDigest(json: JSONValue(parsing: found.digest.json.compact)) == found.digest)
         try node.set(["npu_smi": "8005"])
         let broken = try inventory(node)
         #expect(try NodeInventory(json: JSONValue(parsing: broken.json.compact)) == broken)

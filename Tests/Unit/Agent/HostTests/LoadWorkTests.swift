@@ -25,10 +25,7 @@ import Testing
                 name: rate.name, ticks: time * 100, readBytes: rate.read * time,
                 minorFaults: rate.minor * time, majorFaults: rate.major * time)
             let processes = (1...40).map {
-                (
-                    ProcessIdentity(
-                        processID: $0, startTicks: 1, boot: ProcessIdentity.currentBoot), work
-                )
+                (ProcessIdentity(processID: $0, startTicks: 1, boot: ProcessIdentity.currentBoot), work)
             }
             return load.saw(Dictionary(uniqueKeysWithValues: processes), after: .seconds(5))
         }
@@ -66,9 +63,7 @@ import Testing
             """
         let loop = try Loop()
         let shell = try ChildProcess(
-            loop,
-            ChildSpecification(
-                executable: "/bin/sh", arguments: ["-c", "python3 -c \"$0\"; exit", script])
+            loop, ChildSpecification(executable: "/bin/sh", arguments: ["-c", "python3 -c \"$0\"; exit", script])
         ) { _ in }
         func stopped() -> ProcessEntry? {
             ProcessTable().descendants(of: shell.pid).first { $0.state == "T" }

@@ -43,9 +43,7 @@ import Testing
             (["tokenizer.json": nil, "config.json": nil, "a.safetensors": nil, "a.gguf": "x"], ""),
             (["quant_model_description.json": #"{"w"#], "quant_model_description.json damaged"),
         ] as [([String: String?], String)])
-    func `only a file that the engine reads can have a defect`(
-        changes: [String: String?], defects: String
-    ) throws {
+    func `only a file that the engine reads can have a defect`(changes: [String: String?], defects: String) throws {
         let directory = "/tmp/glm-model-\(UInt64.random(in: 0...(.max)))"
         try Files.makeDirectories(directory)
         defer { try? Files.removeTree(directory) }

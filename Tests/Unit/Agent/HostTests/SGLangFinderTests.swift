@@ -7,9 +7,7 @@ import Host
 import Testing
 
 @Suite struct SGLangFinderTests {
-    private func answer(
-        of python: String, within limit: Duration = timeout
-    ) throws -> Result<String, PlainError>? {
+    private func answer(of python: String, within limit: Duration = timeout) throws -> Result<String, PlainError>? {
         let loop = try Loop()
         let finder = SGLangFinder(loop, environment: ["PATH": "/usr/bin:/bin"])
         var answer: Result<String, PlainError>?
@@ -52,9 +50,7 @@ import Testing
             ("/it's:{inherited}:$b", "/x *", "/it's:/x *:$b"), ("{inherited}", nil, nil),
             ("/a", "/x", "/a"),
         ] as [(String, String?, String?)])
-    func `bash and the agent extend a search path alike`(
-        value: String, inherited: String?, expected: String?
-    ) throws {
+    func `bash and the agent extend a search path alike`(value: String, inherited: String?, expected: String?) throws {
         let file = "/tmp/glm-finder-\(getpid())-\(UInt64.random(in: 0...UInt64.max))"
         defer { unlink(file) }
         // The function replaces the `exec` of the interpreter.
@@ -86,9 +82,7 @@ import Testing
 
     // MARK: - The router
 
-    private func hasRouter(
-        _ python: String, within limit: Duration = timeout
-    ) throws -> Result<Bool, PlainError>? {
+    private func hasRouter(_ python: String, within limit: Duration = timeout) throws -> Result<Bool, PlainError>? {
         let loop = try Loop()
         let finder = SGLangFinder(loop, environment: ["PATH": "/usr/bin:/bin"])
         var answer: Result<Bool, PlainError>?
@@ -109,9 +103,7 @@ import Testing
             ("true", "python exited with code 0"), ("false", "python exited with code 1"),
             ("/nonexistent/python", "python exited with code 127"),
         ])
-    func `an error of the interpreter does not count as a missing router`(
-        python: String, failure: String
-    ) throws {
+    func `an error of the interpreter does not count as a missing router`(python: String, failure: String) throws {
         switch try #require(try hasRouter(python)) {
         case .success(let found): Issue.record("the answer is \(found)")
         case .failure(let told):

@@ -1,5 +1,5 @@
-// The installed SGLang parses a command, or the error says why it cannot. The package is a
-// replacement with its own parser. Python is the real one.
+// The installed SGLang parses a command, or the error says why it cannot. The package is a replacement with its own
+// parser. Python is the real one.
 
 import Ascend
 import EventLoop
@@ -21,13 +21,11 @@ import Testing
         """
 
     private func answer(
-        _ argv: [String], package: String? = parser, files: [String: String] = [:],
-        within limit: Duration = timeout
+        _ argv: [String], package: String? = parser, files: [String: String] = [:], within limit: Duration = timeout
     ) throws -> Fact<[SoftwareFault]>? {
         var template = Array("/tmp/glm-preflight-XXXXXX".utf8CString)
         _ = try #require(mkdtemp(&template))
-        let directory = String(
-            decoding: template.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
+        let directory = String(decoding: template.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
         defer { try? Files.removeTree(directory) }
         var files = files
         files["sglang/srt/server_args.py"] = package
@@ -37,8 +35,7 @@ import Testing
             try Files.replace("\(directory)/\(name)", with: Array(text.utf8))
         }
         let loop = try Loop()
-        let finder = SGLangFinder(
-            loop, environment: ["PATH": "/usr/bin:/bin", "PYTHONPATH": directory])
+        let finder = SGLangFinder(loop, environment: ["PATH": "/usr/bin:/bin", "PYTHONPATH": directory])
         var answer: Fact<[SoftwareFault]>?
         finder.preflight(argv, source: ["/nonexistent/set_env.sh"], within: limit) { answer = $0 }
         #expect(loop.run(within: timeout) { answer != nil })
@@ -64,15 +61,13 @@ import Testing
         let none = try #require(try answer(command(), package: nil)?.value)
         #expect(none.map(\.step) == [.sglang])
         let broken = try #require(
-            try answer(command(), package: "raise ImportError('libascendcl.so: cannot open')")?
-                .value)
+            try answer(command(), package: "raise ImportError('libascendcl.so: cannot open')")?.value)
         #expect(broken.first?.text.hasSuffix("ImportError: libascendcl.so: cannot open") == true)
     }
 
     @Test func `a missing interpreter is a fault, but a crash proves nothing`() throws {
         #expect(try answer(command(), package: "import os; os.abort()")?.gap?.kind == .unreadable)
-        let missing = try #require(
-            try answer(["/no/such/python", "-m", "sglang.launch_server"])?.value)
+        let missing = try #require(try answer(["/no/such/python", "-m", "sglang.launch_server"])?.value)
         #expect(missing.first?.text.contains("code 127") == true)
     }
 
@@ -109,10 +104,7 @@ import Testing
             (loaders, "--model-path / --trust-remote-code --skip-tokenizer-init", []),
             (loaders, "--model-path org/on-a-hub", []),
             ([:], "--model-path /", [.skipped]),
-            (
-                ["sglang/srt/hf_transformers.py": "def get_config(): pass"], "--model-path /",
-                [.skipped]
-            ),
+            (["sglang/srt/hf_transformers.py": "def get_config(): pass"], "--model-path /", [.skipped]),
             (["torch.py": "", "torch_npu.py": ""], "", [.skipped]),
         ] as [([String: String], String, [SoftwareFault.Step]?)])
     func `the step that fails is named, and no die is opened`(

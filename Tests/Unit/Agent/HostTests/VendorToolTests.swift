@@ -1,5 +1,4 @@
-// The tools of the pretend node. Two calls never run at the same time, whoever starts them and
-// whatever fails.
+// The tools of the pretend node. Two calls never run at the same time, whoever starts them and whatever fails.
 
 import Ascend
 import Base
@@ -12,14 +11,9 @@ import Testing
 
 @Suite(.serialized)
 struct VendorToolTests {
-    private func tool(
-        _ loop: Loop, _ node: PretendNode, limit: Duration = timeout
-    ) -> VendorTool {
+    private func tool(_ loop: Loop, _ node: PretendNode, limit: Duration = timeout) -> VendorTool {
         VendorTool(
-            .npuSMI,
-            CommandRunner(
-                loop, root: HostRoot(node.directory), environment: node.environment),
-            limit: limit)
+            .npuSMI, CommandRunner(loop, root: HostRoot(node.directory), environment: node.environment), limit: limit)
     }
 
     @Test func `the pretend node detects two npu-smi calls at the same time`() throws {
@@ -38,8 +32,7 @@ struct VendorToolTests {
     @Test func `hccn_tool is asked about one die at a time, and once again if it is busy`() throws {
         let node = try PretendNode(["hccn_busy": "2", "hccn_busy_once": "1"])
         let loop = try Loop()
-        let fabric = InventoryCollector(
-            loop, root: HostRoot(node.directory), environment: node.environment)
+        let fabric = InventoryCollector(loop, root: HostRoot(node.directory), environment: node.environment)
         var pings: [Fact<FabricPing>] = []
         for die in 0..<4 { fabric.ping(from: DieID(die), to: "192.0.2.1") { pings.append($0) } }
         _ = loop.run(within: timeout) { pings.count == 4 }
@@ -84,17 +77,14 @@ struct VendorToolTests {
         #expect(Set(answers).count == 1 && answers[0].contains("Total Count"))
     }
 
-    @Test func `optional npu-smi calls wait for required ones, but not longer than their limit`()
-        throws
-    {
+    @Test func `optional npu-smi calls wait for required ones, but not longer than their limit`() throws {
         let node = try PretendNode(["npu_smi_delay": "0.1"])
         let loop = try Loop()
         let tool = tool(loop, node)
         var told: [String] = []
         var late: [Gap] = []
         func advice(_ card: Int, _ queueTimeout: Duration) {
-            tool.ask(["info", "-t", "ecc", "-i", "\(card)", "-c", "0"], queueTimeout: queueTimeout)
-            {
+            tool.ask(["info", "-t", "ecc", "-i", "\(card)", "-c", "0"], queueTimeout: queueTimeout) {
                 if case .failure(let gap) = $0 { late.append(gap) } else { told.append("ecc") }
             }
         }

@@ -1,7 +1,7 @@
-// What a disk may contain after a power loss: a model of a file system that guarantees only what
-// POSIX does. Bytes are safe once their file is synced, and names once their directory is synced.
-// Of everything else, any part may be on the disk. Names appear in the order of their changes, as
-// in journaling file systems.
+// What a disk may contain after a power loss: a model of a file system that guarantees only what POSIX does. Bytes are
+// safe once their file is synced, and names once their directory is synced.
+// Of everything else, any part may be on the disk. Names appear in the order of their changes, as in journaling file
+// systems.
 
 import Glibc
 
@@ -14,8 +14,7 @@ struct DiskModel {
         var safe: [UInt8] = []
         /// The bytes that a reader sees before the power loss.
         var seen: [UInt8] = []
-        /// A sync has failed. Bytes that were unsafe then never reach the disk, although readers
-        /// still see them.
+        /// A sync has failed. Bytes that were unsafe then never reach the disk, although readers still see them.
         var isSpoilt = false
     }
 
@@ -81,9 +80,8 @@ struct DiskModel {
         }
     }
 
-    /// All possible contents of the disk after the power loss, as paths and bytes. The names may be
-    /// those of any moment since the last directory sync. Each file may contain its safe bytes, its
-    /// visible bytes, or anything in between.
+    /// All possible contents of the disk after the power loss, as paths and bytes. The names may be those of any moment
+    /// since the last directory sync. Each file may contain its safe bytes, its visible bytes, or anything in between.
     func outcomes() -> [[String: [UInt8]]] {
         var outcomes: [[String: [UInt8]]] = []
         var names = safeNames

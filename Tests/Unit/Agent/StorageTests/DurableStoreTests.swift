@@ -15,8 +15,7 @@ import Testing
             let results = try StoreBench(directory).persist(steps.map(\.request))
             #expect(try results.map { try $0.get() } == steps.map(\.request.token))
             let more = PersistRequest(
-                token: PersistToken(1),
-                hardState: HardState(term: Term(1000), votedFor: NodeID("n1")))
+                token: PersistToken(1), hardState: HardState(term: Term(1000), votedFor: NodeID("n1")))
             do {
                 let again = try StoreBench(directory)
                 #expect(again.opened.state == steps.last?.after)
@@ -72,9 +71,7 @@ import Testing
     }
 
     @Test(arguments: [("n2", "glm"), ("n1", "other")])
-    func `the directory of another node or cluster is refused`(
-        node: String, cluster: String
-    ) throws {
+    func `the directory of another node or cluster is refused`(node: String, cluster: String) throws {
         try withDirectory { directory in
             let id = try StoreBench(directory).opened.store.identity.id
             #expect(id.count == 16)
@@ -87,9 +84,7 @@ import Testing
         }
     }
 
-    @Test func `a directory in use is refused, and the error names the process that uses it`()
-        throws
-    {
+    @Test func `a directory in use is refused, and the error names the process that uses it`() throws {
         try withDirectory { directory in
             let first = try StoreBench(directory)
             let error = #expect(throws: StorageError.self) { try StoreBench(directory) }
@@ -136,8 +131,7 @@ import Testing
                 _ = try bench.persist([
                     PersistRequest(token: PersistToken(round * 2), entries: entries),
                     PersistRequest(
-                        token: PersistToken(round * 2 + 1),
-                        snapshot: Snapshot(index: last, term: .zero, state: [1])),
+                        token: PersistToken(round * 2 + 1), snapshot: Snapshot(index: last, term: .zero, state: [1])),
                 ])
                 largest = max(largest, try Files.read("\(directory)/log").count)
             }
@@ -146,9 +140,7 @@ import Testing
         }
     }
 
-    @Test func `after a failed write the store writes nothing more, and the old state remains`()
-        throws
-    {
+    @Test func `after a failed write the store writes nothing more, and the old state remains`() throws {
         try withDirectory { directory in
             let steps = writes(seed: 4, count: 5, snapshots: false)
             let last = try #require(steps.last)
@@ -157,8 +149,7 @@ import Testing
                 _ = try bench.persist(steps.map(\.request))
                 // The new log cannot be created because a directory has its name.
                 try Files.makeDirectories("\(directory)/log.new")
-                let snapshot = Snapshot(
-                    index: last.after.lastIndex, term: last.after.hardState.term, state: [])
+                let snapshot = Snapshot(index: last.after.lastIndex, term: last.after.hardState.term, state: [])
                 let vote = HardState(term: last.after.hardState.term.next, votedFor: nil)
                 let results = try bench.persist([
                     PersistRequest(token: PersistToken(6), snapshot: snapshot),

@@ -1,6 +1,6 @@
 // The store on disks that fail. The power is lost at every call, and every call is refused once.
-// All confirmed writes must be there afterwards. A refused write must never be confirmed, and after
-// a refusal the store must write nothing more.
+// All confirmed writes must be there afterwards. A refused write must never be confirmed, and after a refusal the store
+// must write nothing more.
 
 import Base
 import Consensus
@@ -13,13 +13,11 @@ import Testing
 @testable import StorageTestHelper
 
 @Suite(.serialized) struct FaultTests {
-    /// Records the calls below a directory, and how many calls were made when each write was
-    /// confirmed.
+    /// Records the calls below a directory, and how many calls were made when each write was confirmed.
     private final class Recorder: Sendable {
         struct Record {
             var calls: [(call: DiskCall, failed: Bool)] = []
-            /// The last write that was started, and the last that was confirmed, with the number of
-            /// calls until then.
+            /// The last write that was started, and the last that was confirmed, with the number of calls until then.
             var begun: [(calls: Int, count: UInt64)] = []
             var confirmed: [(calls: Int, count: UInt64)] = []
         }
@@ -87,9 +85,7 @@ import Testing
         return errors
     }
 
-    @Test func `after a power loss at any call and any byte, all confirmed writes are there`()
-        throws
-    {
+    @Test func `after a power loss at any call and any byte, all confirmed writes are there`() throws {
         try withMemory { directory in
             let recorder = Recorder()
             recorder.watch(directory)
@@ -102,8 +98,7 @@ import Testing
         }
     }
 
-    @Test func `data that a failed sync left in memory is written again before it is used`() throws
-    {
+    @Test func `data that a failed sync left in memory is written again before it is used`() throws {
         try withMemory { directory in
             let place = Mutex<Int?>(nil)
             let recorder = Recorder { index, call in
@@ -151,9 +146,7 @@ import Testing
         #expect(seen.count > 200, "so few outcomes prove little: \(seen.count)")
     }
 
-    private func expectState(
-        _ directory: String, _ least: UInt64, _ most: UInt64, _ comment: String
-    ) throws {
+    private func expectState(_ directory: String, _ least: UInt64, _ most: UInt64, _ comment: String) throws {
         let state = try StoreBench(directory).opened.state
         let count = state.hardState.term.value
         var expected = Expected()
@@ -165,9 +158,7 @@ import Testing
     }
 
     @Test(arguments: [ENOSPC, EIO, EROFS])
-    func `a refused disk call never leads to a false confirmation, and no data is lost`(
-        errno: Int32
-    ) throws {
+    func `a refused disk call never leads to a false confirmation, and no data is lost`(errno: Int32) throws {
         for place in 0..<400 {
             var isOver = false
             try withMemory { directory in
@@ -215,8 +206,7 @@ import Testing
         }
         DiskGate.setGuard(of: directory, nil)
         let record = recorder.value
-        try expectState(
-            directory, record.confirmed.last?.count ?? 0, record.begun.last?.count ?? 0, comment)
+        try expectState(directory, record.confirmed.last?.count ?? 0, record.begun.last?.count ?? 0, comment)
         return false
     }
 
@@ -248,9 +238,7 @@ import Testing
     }
 
     /// A disk that completes no sync until it is released.
-    private func withHungDisk(
-        _ body: (StoreBench, Told, _ release: () -> Void) throws -> Void
-    ) throws {
+    private func withHungDisk(_ body: (StoreBench, Told, _ release: () -> Void) throws -> Void) throws {
         try withMemory { directory in
             let bench = try StoreBench(directory)
             let hold = DiskHold()
@@ -268,13 +256,10 @@ import Testing
         }
     }
 
-    @Test func `a write that hangs is given up, together with all writes that wait behind it`()
-        throws
-    {
+    @Test func `a write that hangs is given up, together with all writes that wait behind it`() throws {
         try withHungDisk { bench, told, release in
             let store = bench.opened.store
-            store.watchSlowWrites(longerThan: .milliseconds(20), givingUpAfter: .milliseconds(200))
-            {
+            store.watchSlowWrites(longerThan: .milliseconds(20), givingUpAfter: .milliseconds(200)) {
                 _ in
             }
             let begun = bench.loop.now
@@ -287,8 +272,7 @@ import Testing
             try #require(bench.loop.run(within: timeout) { told.results.count == 3 })
             #expect(bench.loop.now - begun >= .milliseconds(200))
             let closed = StorageError.closedByFailure(directory: store.directory)
-            let hung = StorageError.hung(
-                directory: store.directory, after: .milliseconds(200))
+            let hung = StorageError.hung(directory: store.directory, after: .milliseconds(200))
             #expect(told.results == [.failure(hung), .failure(closed), .failure(closed)])
             // A later write does not wait for it either. Its late success is ignored.
             store.persist(step(4, after: state)) { told.results.append($0) }
@@ -309,8 +293,7 @@ import Testing
             _ = bench.loop.run(within: .milliseconds(200)) { !told.results.isEmpty }
             #expect(told.results.isEmpty, "little waits")
             let entry = LogEntry(
-                index: LogIndex(2), term: Term(1),
-                payload: .command([UInt8](repeating: 1, count: 10_001)))
+                index: LogIndex(2), term: Term(1), payload: .command([UInt8](repeating: 1, count: 10_001)))
             store.persist(PersistRequest(token: PersistToken(2), entries: [entry])) {
                 told.results.append($0)
             }
@@ -331,8 +314,7 @@ import Testing
             let queues = (0..<8).map { _ in FileQueue(bench.loop) }
             for queue in queues { queue.run({ hold.wait() }, completion: { _ in }) }
             let store = bench.opened.store
-            store.watchSlowWrites(longerThan: .milliseconds(20), givingUpAfter: .milliseconds(200))
-            {
+            store.watchSlowWrites(longerThan: .milliseconds(20), givingUpAfter: .milliseconds(200)) {
                 _ in
             }
             store.persist(step(1, after: .empty)) { told.results.append($0) }

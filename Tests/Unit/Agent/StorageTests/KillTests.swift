@@ -1,5 +1,5 @@
-// Real processes and real disks. The store's process is killed at random moments and at every
-// write. One disk is really full.
+// Real processes and real disks. The store's process is killed at random moments and at every write. One disk is really
+// full.
 
 import Base
 import Consensus
@@ -18,9 +18,7 @@ import Testing
         return String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)]) + "/StorageTestHelper"
     }()
 
-    @Test func `all confirmed writes are there after the process was killed at random moments`()
-        throws
-    {
+    @Test func `all confirmed writes are there after the process was killed at random moments`() throws {
         var generator = SeededGenerator(seed: 11)
         let lives = isNightly ? 200 : 50
         let confirmed = try expectAll(afterLives: 1...lives) { directory, life in
@@ -40,8 +38,7 @@ import Testing
     }
 
     /// Runs the process repeatedly on the same directory and checks the directory after each run.
-    /// `live` returns the last write that the process confirmed. This function returns the last one
-    /// of all runs.
+    /// `live` returns the last write that the process confirmed. This function returns the last one of all runs.
     private func expectAll(
         afterLives lives: ClosedRange<Int>, _ live: (String, Int) throws -> UInt64
     ) throws -> UInt64 {
@@ -64,9 +61,7 @@ import Testing
 
     /// Waits for that many confirmed writes, then for the pause, and kills the program.
     /// - Returns: the last write that the program confirmed.
-    private func killedLife(
-        _ arguments: [String], writes: Int = 0, after pause: Duration
-    ) throws -> UInt64 {
+    private func killedLife(_ arguments: [String], writes: Int = 0, after pause: Duration) throws -> UInt64 {
         var ends: [Int32] = [0, 0]
         try #require(pipe(&ends) == 0)
         for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
@@ -79,8 +74,7 @@ import Testing
             child = try ChildProcess(
                 loop,
                 ChildSpecification(
-                    executable: Self.helper, arguments: arguments,
-                    descriptors: [.null, .inherit(ends[1]), .inherit(2)])
+                    executable: Self.helper, arguments: arguments, descriptors: [.null, .inherit(ends[1]), .inherit(2)])
             ) { end = $0 }
         }
         // The first number is the count of the earlier lives.
@@ -100,8 +94,7 @@ import Testing
     private func nextNumber(from pipe: Int32) -> UInt64? {
         var readable = pollfd(fd: pipe, events: Int16(POLLIN), revents: 0)
         var number: UInt64 = 0
-        return poll(&readable, 1, Int32(timeout / .milliseconds(1))) == 1
-            && read(pipe, &number, 8) == 8 ? number : nil
+        return poll(&readable, 1, Int32(timeout / .milliseconds(1))) == 1 && read(pipe, &number, 8) == 8 ? number : nil
     }
 
     @Test func `a process whose disk hangs still ends, with its own exit code`() throws {
@@ -125,8 +118,7 @@ import Testing
             let child = try ChildProcess(
                 loop,
                 ChildSpecification(
-                    executable: "/usr/bin/unshare",
-                    arguments: ["-m", "sh", "-c", script, "sh", directory, Self.helper])
+                    executable: "/usr/bin/unshare", arguments: ["-m", "sh", "-c", script, "sh", directory, Self.helper])
             ) { end = $0 }
             defer { withExtendedLifetime(child) {} }
             try #require(loop.run(within: timeout) { end != nil })

@@ -1,5 +1,5 @@
-// A directory records the machine on which it was created. A copy on another machine gets a new
-// identity, which the cluster does not know.
+// A directory records the machine on which it was created. A copy on another machine gets a new identity, which the
+// cluster does not know.
 
 import Base
 import Consensus
@@ -12,9 +12,7 @@ import Testing
 
 @Suite(.serialized) struct MachineTests {
     /// A directory that was used on machine 1.
-    private func withUsedDirectory(
-        _ body: (String, StateIdentity, DurableState) throws -> Void
-    ) throws {
+    private func withUsedDirectory(_ body: (String, StateIdentity, DurableState) throws -> Void) throws {
         try withDirectory { directory in
             let steps = writes(seed: 3, count: 9)
             let identity: StateIdentity
@@ -36,9 +34,7 @@ import Testing
         }
     }
 
-    @Test func `on another machine a directory gets a new id, reports it and keeps its data`()
-        throws
-    {
+    @Test func `on another machine a directory gets a new id, reports it and keeps its data`() throws {
         try withUsedDirectory { directory, identity, state in
             let id: String
             do {
@@ -58,17 +54,14 @@ import Testing
                 #expect(again.store.identity.id == id && again.repairs.isEmpty)
                 #expect(again.state == state)
             }
-            // Back on the first machine it gets a new id again, because promises made elsewhere are
-            // on no other disk.
+            // Back on the first machine it gets a new id again, because promises made elsewhere are on no other disk.
             let back = try StoreBench(directory, machine: 1).opened
             #expect(![id, identity.id].contains(back.store.identity.id))
             #expect(back.repairs.count == 1)
         }
     }
 
-    @Test func `if the machine is unknown, the directory keeps its id and its recorded machine`()
-        throws
-    {
+    @Test func `if the machine is unknown, the directory keeps its id and its recorded machine`() throws {
         try withUsedDirectory { directory, identity, _ in
             do {
                 let blind = try StoreBench(directory).opened
@@ -104,8 +97,7 @@ import Testing
         }
     }
 
-    @Test func `a directory of version 1 is refused with the steps, and is not even locked`() throws
-    {
+    @Test func `a directory of version 1 is refused with the steps, and is not even locked`() throws {
         try withUsedDirectory { directory, _, _ in
             let document: JSONValue = ["format": 1]
             let (path, lock) = ("\(directory)/identity", "\(directory)/lock")

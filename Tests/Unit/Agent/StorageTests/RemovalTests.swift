@@ -14,9 +14,7 @@ import Testing
     static let parts = ["", "/log", "/identity", "/lock"]
 
     @Test(arguments: parts, [false, true])
-    func `confirmed writes survive the removal of files and a restart`(
-        part: String, snapshots: Bool
-    ) throws {
+    func `confirmed writes survive the removal of files and a restart`(part: String, snapshots: Bool) throws {
         try withDirectory { parent in
             let directory = "\(parent)/consensus"
             let steps = writes(seed: 11, count: 40, snapshots: snapshots)
@@ -39,9 +37,7 @@ import Testing
         }
     }
 
-    @Test(arguments: parts) func `a check of the directory writes removed files again`(part: String)
-        throws
-    {
+    @Test(arguments: parts) func `a check of the directory writes removed files again`(part: String) throws {
         try withDirectory { parent in
             let directory = "\(parent)/consensus"
             let steps = writes(seed: 12, count: 10)
@@ -56,12 +52,10 @@ import Testing
         }
     }
 
-    /// The process may have ended at any call. A later start must not take an incomplete directory
-    /// for the complete one.
+    /// The process may have ended at any call. A later start must not take an incomplete directory for the complete
+    /// one.
     @Test(arguments: parts)
-    func `a directory that was restored only in part gets a new id or is refused`(
-        part: String
-    ) throws {
+    func `a directory that was restored only in part gets a new id or is refused`(part: String) throws {
         var isComplete = false
         var call = 0
         while !isComplete {

@@ -23,26 +23,19 @@ struct StoreBench {
     let loop: Loop
     let opened: DurableStore.Opened
 
-    init(
-        _ directory: String, node: String = "n1", cluster: String = "glm", machine: UInt64 = 0
-    ) throws {
+    init(_ directory: String, node: String = "n1", cluster: String = "glm", machine: UInt64 = 0) throws {
         loop = try Loop()
         opened = try DurableStore.open(
-            directory: directory, node: NodeID(node), cluster: cluster, machine: machine,
-            on: loop)
+            directory: directory, node: NodeID(node), cluster: cluster, machine: machine, on: loop)
     }
 
     /// Sends all requests and waits for all results.
-    func persist(
-        _ requests: [PersistRequest]
-    ) throws -> [Result<PersistToken, StorageError>] {
+    func persist(_ requests: [PersistRequest]) throws -> [Result<PersistToken, StorageError>] {
         let told = Told()
         for request in requests {
             opened.store.persist(request) { told.results.append($0) }
         }
-        try #require(
-            loop.run(within: timeout) { told.results.count == requests.count },
-            "the store did not complete")
+        try #require(loop.run(within: timeout) { told.results.count == requests.count }, "the store did not complete")
         return told.results
     }
 }
@@ -52,9 +45,7 @@ final class Told {
 }
 
 /// A realistic sequence of writes: entries, overwritten entries, votes and some snapshots.
-func writes(
-    seed: UInt64, count: Int, snapshots: Bool = true
-) -> [(request: PersistRequest, after: DurableState)] {
+func writes(seed: UInt64, count: Int, snapshots: Bool = true) -> [(request: PersistRequest, after: DurableState)] {
     var generator = SeededGenerator(seed: seed)
     var state = DurableState.empty
     return (1...UInt64(count)).map { token in
@@ -65,8 +56,7 @@ func writes(
 }
 
 private func write(
-    after state: DurableState, token: UInt64, snapshots: Bool,
-    using generator: inout SeededGenerator
+    after state: DurableState, token: UInt64, snapshots: Bool, using generator: inout SeededGenerator
 ) -> PersistRequest {
     var hardState = state.hardState
     if generator.chance(0.4) {
@@ -76,8 +66,7 @@ private func write(
     var last = state.lastIndex
     var snapshot: Snapshot?
     var truncateFrom: LogIndex?
-    if snapshots, generator.chance(0.1), let entry = state.entries.randomElement(using: &generator)
-    {
+    if snapshots, generator.chance(0.1), let entry = state.entries.randomElement(using: &generator) {
         snapshot = Snapshot(
             index: entry.index, term: entry.term, state: [1, 2, 3],
             participants: generator.chance(0.5) ? participants(token) : nil)
@@ -97,9 +86,7 @@ private func write(
         entries: entries, hardState: hardState == state.hardState ? nil : hardState)
 }
 
-private func payload(
-    _ bytes: [UInt8], token: UInt64, using generator: inout SeededGenerator
-) -> LogEntry.Payload {
+private func payload(_ bytes: [UInt8], token: UInt64, using generator: inout SeededGenerator) -> LogEntry.Payload {
     if generator.chance(0.2) { return .leadership }
     if generator.chance(0.2), let new = participants(token) { return .participants(new) }
     return .command(bytes)

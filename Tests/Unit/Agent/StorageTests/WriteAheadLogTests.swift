@@ -1,5 +1,4 @@
-// The bytes of the log: how a crash may change them, and which damage must never be mistaken for a
-// crash.
+// The bytes of the log: how a crash may change them, and which damage must never be mistaken for a crash.
 
 import Base
 import CBOR
@@ -49,8 +48,7 @@ import Testing
                 disks: [NodeID("n2"): DiskID(8)], cluster: ClusterNumber(9)))
         let request = PersistRequest(
             token: PersistToken(0),
-            snapshot: Snapshot(
-                index: LogIndex(1), term: Term(3), state: [7], participants: participants),
+            snapshot: Snapshot(index: LogIndex(1), term: Term(3), state: [7], participants: participants),
             entries: [
                 LogEntry(index: LogIndex(2), term: Term(3), payload: .participants(participants))
             ])
@@ -61,8 +59,7 @@ import Testing
         #expect(try WriteAheadLogRecord(decoding: bytes).request == request)
     }
 
-    @Test func `participants without a voter, or with more disks than voters, are refused`() throws
-    {
+    @Test func `participants without a voter, or with more disks than voters, are refused`() throws {
         func read(voters: [CBORValue], disks: [CBORValue]) throws {
             let participants = CBORValue.array([.array(voters), .array([]), .array(disks), .null])
             let snapshot = CBORValue.array([.unsigned(1), .unsigned(1), .bytes([]), participants])
@@ -86,9 +83,7 @@ import Testing
     }
 
     @Test(arguments: UInt64(1)...(isNightly ? 5 : 2))
-    func `a write that is cut off at any byte leaves exactly the writes before it`(seed: UInt64)
-        throws
-    {
+    func `a write that is cut off at any byte leaves exactly the writes before it`(seed: UInt64) throws {
         let sample = Sample(seed: seed, count: 15)
         for length in sample.steps[0].length...sample.bytes.count {
             let cut = Array(sample.bytes[..<length])
@@ -116,9 +111,7 @@ import Testing
     }
 
     @Test(arguments: UInt64(1)...(isNightly ? 3 : 1))
-    func `a write that ends in zeros from any byte leaves exactly the writes before it`(
-        seed: UInt64
-    ) throws {
+    func `a write that ends in zeros from any byte leaves exactly the writes before it`(seed: UInt64) throws {
         let sample = Sample(seed: seed, count: 15)
         for written in sample.steps[0].length..<sample.bytes.count {
             let whole = try #require(sample.steps.last { $0.length <= written })
@@ -175,8 +168,7 @@ import Testing
 
     @Test func `a gap between entries is detected even if the checksum of the record is correct`() {
         let gap = PersistRequest(
-            token: PersistToken(1),
-            entries: [LogEntry(index: LogIndex(9), term: .zero, payload: .leadership)])
+            token: PersistToken(1), entries: [LogEntry(index: LogIndex(9), term: .zero, payload: .leadership)])
         let bytes = WriteAheadLog.file(holding: .empty) + WriteAheadLog.frame(gap, sequence: 1)
         #expect(throws: StorageError.self) { try WriteAheadLog.recover(bytes, path: "log") }
     }

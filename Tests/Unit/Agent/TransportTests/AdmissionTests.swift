@@ -6,9 +6,7 @@ import Transport
 extension TransportTests {
     @Suite struct Admission {
         @Test
-        func `an agent with another secret or cluster name is refused, and one log line says so`()
-            throws
-        {
+        func `an agent with another secret or cluster name is refused, and one log line says so`() throws {
             for (secret, cluster) in [(UInt8(2), "test"), (1, "other")] {
                 let loop = try Loop()
                 let pair = try agents(2, on: loop)
@@ -29,9 +27,7 @@ extension TransportTests {
         }
 
         @Test
-        func `a peer that is killed during the handshake is not reported as having another key`()
-            throws
-        {
+        func `a peer that is killed during the handshake is not reported as having another key`() throws {
             let loop = try Loop()
             let pair = try agents(2, on: loop)
             let (a, b) = (pair[0], pair[1])
@@ -61,9 +57,7 @@ extension TransportTests {
                 var answer: [UInt8] = []
                 var isClosed = false
                 var client: StreamConnection?
-                client = try StreamConnection.connect(
-                    loop, to: .tcp(a.endpoint), within: timeout
-                ) { event in
+                client = try StreamConnection.connect(loop, to: .tcp(a.endpoint), within: timeout) { event in
                     switch event {
                     case .opened:
                         _ = client?.write(bytes)
@@ -116,9 +110,7 @@ extension TransportTests {
             silent = []
         }
 
-        @Test func `unknown hosts can begin only few handshakes, and cannot keep a peer out`()
-            throws
-        {
+        @Test func `unknown hosts can begin only few handshakes, and cannot keep a peer out`() throws {
             let loop = try Loop()
             let pair = try agents(2, on: loop)
             let (a, b) = (pair[0], pair[1])
@@ -158,8 +150,7 @@ extension TransportTests {
             let misnamed = try Agent(NodeID("x"), at: b.endpoint)
             try a.start(loop, peers: [b])
             try misnamed.start(loop, peers: [a])
-            #expect(
-                loop.run(within: timeout) { a.failed.count >= 2 && misnamed.failed.count >= 2 })
+            #expect(loop.run(within: timeout) { a.failed.count >= 2 && misnamed.failed.count >= 2 })
             #expect(a.opened.isEmpty && misnamed.opened.isEmpty)
             #expect(a.lines.contains { $0.contains("node x is not in the node list") })
             #expect(a.lines.contains { $0.contains("has the certificate of x, not of b") })

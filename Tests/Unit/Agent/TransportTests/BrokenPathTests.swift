@@ -56,24 +56,19 @@ extension TransportTests {
             }
             try #require(loop.run(within: timeout) { b.failed.count == 1 })
             try a.start(loop, peers: [detour])
-            try #require(
-                loop.run(within: timeout) { a.isConnected(to: b) && b.isConnected(to: a) })
+            try #require(loop.run(within: timeout) { a.isConnected(to: b) && b.isConnected(to: a) })
             _ = loop.run(within: .milliseconds(50)) { false }
             return (a, b, relay)
         }
 
         @Test
-        func `a connection that only the peer saw end is replaced by the peer's new connection`()
-            throws
-        {
+        func `a connection that only the peer saw end is replaced by the peer's new connection`() throws {
             let loop = try Loop()
             let (a, b, relay) = try relayedPair(loop)
             relay.closeFar()
-            #expect(
-                loop.run(within: timeout) { a.opened.count == 2 && b.opened.count == 2 })
+            #expect(loop.run(within: timeout) { a.opened.count == 2 && b.opened.count == 2 })
             #expect(a.closed.first?.reason == .lost(because: "the peer has seen the stream end"))
-            #expect(
-                b.closed.first?.reason == .agentGone(because: "ended without a goodbye"))
+            #expect(b.closed.first?.reason == .agentGone(because: "ended without a goodbye"))
             #expect(a.transport?.send([1], to: b.node) == true)
             #expect(loop.run(within: timeout) { b.frames.map(\.payload) == [[1]] })
         }
@@ -95,9 +90,7 @@ extension TransportTests {
             try a.start(loop, peers: [])
             let before = try Files.list("/proc/self/fd").count
             for _ in 1...1000 {
-                let client = try StreamConnection.connect(
-                    loop, to: .tcp(a.endpoint), within: timeout
-                ) { _ in }
+                let client = try StreamConnection.connect(loop, to: .tcp(a.endpoint), within: timeout) { _ in }
                 _ = client.write([0x16, 0x03])
                 client.closeWhenWritten(within: timeout)
                 #expect(loop.run(within: timeout) { client.closeReason != nil })

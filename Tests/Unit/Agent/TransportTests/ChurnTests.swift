@@ -18,8 +18,7 @@ extension TransportTests {
             let pair = try agents(2, on: loop)
             let (stays, comes) = (pair[0], pair[1])
             try stays.start(loop, peers: [comes])
-            // After one fifth of the connections, the process has everything that it keeps
-            // permanently.
+            // After one fifth of the connections, the process has everything that it keeps permanently.
             try churn(Self.connections / 5, of: comes, with: stays, on: loop)
             let before = Usage.now()
             try churn(Self.connections * 4 / 5, of: comes, with: stays, on: loop)
@@ -32,9 +31,7 @@ extension TransportTests {
                 "\(before.residentPages) pages before, \(after.residentPages) after")
         }
 
-        private func churn(
-            _ count: Int, of comes: Agent, with stays: Agent, on loop: Loop
-        ) throws {
+        private func churn(_ count: Int, of comes: Agent, with stays: Agent, on loop: Loop) throws {
             for round in 0..<count {
                 try comes.start(loop, peers: [stays])
                 try #require(
@@ -75,8 +72,7 @@ private struct Usage {
         defer { fclose(file) }
         var line = [CChar](repeating: 0, count: 128)
         guard fgets(&line, Int32(line.count), file) != nil else { return -1 }
-        let numbers = String(
-            decoding: line.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
+        let numbers = String(decoding: line.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
         return Int(numbers.split(separator: " ").dropFirst().first ?? "") ?? -1
     }
 }

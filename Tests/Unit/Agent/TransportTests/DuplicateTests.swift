@@ -4,8 +4,7 @@ import Testing
 import Transport
 
 extension TransportTests {
-    /// Two agents with the same node name: `b`, and a second one from a copied machine or
-    /// directory.
+    /// Two agents with the same node name: `b`, and a second one from a copied machine or directory.
     @Suite struct Duplicates {
         private struct Scene {
             let loop: Loop
@@ -15,21 +14,17 @@ extension TransportTests {
         }
 
         /// Starts the second agent after `a` and `b` are connected.
-        private func scene(machine: UInt64, startedAt: Int64, silence: Duration = .zero) throws
-            -> Scene
-        {
+        private func scene(machine: UInt64, startedAt: Int64, silence: Duration = .zero) throws -> Scene {
             let loop = try Loop()
             let three = try agents(3, on: loop)
             let (a, b) = (three[0], three[1])
-            let duplicate = try Agent(
-                b.node, at: Endpoint(host: b.endpoint.host, port: three[2].endpoint.port))
+            let duplicate = try Agent(b.node, at: Endpoint(host: b.endpoint.host, port: three[2].endpoint.port))
             try a.start(loop, peers: [b])
             try b.start(loop, peers: [a]) {
                 $0.machine = 1
                 $0.startedAt = WallTime(millisecondsSinceEpoch: 1000)
             }
-            try #require(
-                loop.run(within: timeout) { a.isConnected(to: b) && b.isConnected(to: a) })
+            try #require(loop.run(within: timeout) { a.isConnected(to: b) && b.isConnected(to: a) })
             _ = loop.run(within: silence) { false }
             try duplicate.start(loop, peers: [a]) {
                 $0.machine = machine
@@ -48,9 +43,7 @@ extension TransportTests {
             }
         }
 
-        @Test func `the second agent of a node is refused, and the first one stays connected`()
-            throws
-        {
+        @Test func `the second agent of a node is refused, and the first one stays connected`() throws {
             // Streams between followers are silent for seconds. That must not look like a restart.
             let scene = try scene(machine: 2, startedAt: 2000, silence: .seconds(2))
             #expect(scene.loop.run(within: timeout) { scene.duplicate.failed.count >= 3 })
@@ -63,9 +56,7 @@ extension TransportTests {
         }
 
         @Test
-        func `if the agent that started later connected first, the earlier one replaces it once`()
-            throws
-        {
+        func `if the agent that started later connected first, the earlier one replaces it once`() throws {
             let scene = try scene(machine: 2, startedAt: 500)
             #expect(scene.loop.run(within: timeout) { scene.b.failed.count >= 3 })
             #expect(isToldDuplicate(scene.b))
@@ -74,9 +65,7 @@ extension TransportTests {
         }
 
         @Test(arguments: [1, 0] as [UInt64])
-        func `a second agent on the same or an unknown machine counts as a restart`(machine: UInt64)
-            throws
-        {
+        func `a second agent on the same or an unknown machine counts as a restart`(machine: UInt64) throws {
             let scene = try scene(machine: machine, startedAt: 2000)
             #expect(scene.loop.run(within: timeout) { !scene.duplicate.opened.isEmpty })
             #expect(!isToldDuplicate(scene.duplicate))
@@ -89,9 +78,7 @@ extension TransportTests {
             try pair[0].start(loop, peers: [])
             try nonMember.start(loop, peers: [pair[0]])
             #expect(loop.run(within: timeout) { !nonMember.failed.isEmpty })
-            #expect(
-                nonMember.failed.first?.reason
-                    == .refused(because: "node x is not in the node list"))
+            #expect(nonMember.failed.first?.reason == .refused(because: "node x is not in the node list"))
         }
     }
 }

@@ -17,11 +17,9 @@ extension TransportTests {
             return (a, b)
         }
 
-        /// Waits for the connection, and for the end of the second one that two simultaneous
-        /// attempts create.
+        /// Waits for the connection, and for the end of the second one that two simultaneous attempts create.
         private func settle(_ loop: Loop, _ a: Agent, _ b: Agent) throws {
-            try #require(
-                loop.run(within: timeout) { a.isConnected(to: b) && b.isConnected(to: a) })
+            try #require(loop.run(within: timeout) { a.isConnected(to: b) && b.isConnected(to: a) })
             _ = loop.run(within: .milliseconds(30)) { false }
         }
 
@@ -41,25 +39,20 @@ extension TransportTests {
         @Test func `a frame that is too long or has an unknown receiver is not sent`() throws {
             let loop = try Loop()
             let (a, b) = try connectedPair(loop)
-            #expect(
-                a.transport?.send([UInt8](repeating: 0, count: (4 << 20) + 1), to: b.node) == false)
+            #expect(a.transport?.send([UInt8](repeating: 0, count: (4 << 20) + 1), to: b.node) == false)
             #expect(a.transport?.send([1], to: NodeID("nobody")) == false)
             #expect(a.transport?.send([1], to: b.node) == true)
             #expect(loop.run(within: timeout) { b.frames.count == 1 })
         }
 
         @Test(arguments: UInt64(0)..<30)
-        func `two simultaneous connection attempts result in one connection and no error event`(
-            seed: UInt64
-        ) throws {
+        func `two simultaneous connection attempts result in one connection and no error event`(seed: UInt64) throws {
             let loop = try Loop()
             var generator = SeededGenerator(seed: seed)
             let pair = try agents(2, on: loop).shuffled(using: &generator)
             for agent in pair {
                 try agent.start(loop, peers: pair.filter { $0 !== agent })
-                _ = loop.run(
-                    within: generator.duration(in: .zero...(.milliseconds(8)))
-                ) { false }
+                _ = loop.run(within: generator.duration(in: .zero...(.milliseconds(8)))) { false }
             }
             let (a, b) = (pair[0], pair[1])
             #expect(loop.run(within: timeout) { a.isConnected(to: b) && b.isConnected(to: a) })
@@ -81,9 +74,7 @@ extension TransportTests {
         }
 
         @Test
-        func `of two simultaneous connections, the one from the node with the lower name stays`()
-            throws
-        {
+        func `of two simultaneous connections, the one from the node with the lower name stays`() throws {
             let loop = try Loop()
             let (a, b) = try connectedPair(loop)
             #expect(
@@ -131,9 +122,7 @@ extension TransportTests {
             }
         }
 
-        @Test func `an agent that stops is reported as gone, and connections to it are refused`()
-            throws
-        {
+        @Test func `an agent that stops is reported as gone, and connections to it are refused`() throws {
             let loop = try Loop()
             let (a, b) = try connectedPair(loop)
             b.transport = nil
@@ -155,13 +144,10 @@ extension TransportTests {
             #expect(loop.run(within: timeout) { again.frames.map(\.payload) == [[7]] })
         }
 
-        @Test func `a new instance of an agent replaces the connection of the old one at once`()
-            throws
-        {
+        @Test func `a new instance of an agent replaces the connection of the old one at once`() throws {
             let loop = try Loop()
             let (a, b) = try connectedPair(loop)
-            // The old instance is still connected, as after a power loss. Only the new instance
-            // shows that it is gone.
+            // The old instance is still connected, as after a power loss. Only the new instance shows that it is gone.
             let port = try agents(2, on: loop)[1].endpoint
             let again = try Agent(b.node, at: port)
             try again.start(loop, peers: [a])
@@ -182,9 +168,7 @@ extension TransportTests {
             #expect(a.transport?.send(payload, to: b.node) == true)
         }
 
-        @Test func `a frame above the receiver's limit closes the connection`()
-            throws
-        {
+        @Test func `a frame above the receiver's limit closes the connection`() throws {
             let loop = try Loop()
             let pair = try agents(2, on: loop)
             let (a, b) = (pair[0], pair[1])
@@ -193,8 +177,7 @@ extension TransportTests {
             try settle(loop, a, b)
             #expect(a.transport?.send([UInt8](repeating: 0, count: 1001), to: b.node) == true)
             #expect(loop.run(within: timeout) { !a.closed.isEmpty && !b.closed.isEmpty })
-            #expect(
-                b.closed.first?.reason == .lost(because: "a frame of 1001 bytes, over 1000"))
+            #expect(b.closed.first?.reason == .lost(because: "a frame of 1001 bytes, over 1000"))
             // The sender learns that the peer's agent is still alive.
             #expect(a.closed.first?.reason == .lost(because: "closed by the peer"))
             #expect(b.frames.isEmpty)

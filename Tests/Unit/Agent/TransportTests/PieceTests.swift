@@ -39,9 +39,7 @@ extension TransportTests {
             stream: 2, endedStream: 3, machine: 4, startedAt: WallTime(millisecondsSinceEpoch: 5),
             refusal: Hello.Refusal(isDuplicate: true, reason: "no"))
 
-        @Test func `a hello is decoded, and additional fields of newer versions are ignored`()
-            throws
-        {
+        @Test func `a hello is decoded, and additional fields of newer versions are ignored`() throws {
             let longer = try [CBORValue](decoding: Self.hello.encoded) + [.text("news")]
             #expect(try Hello(decoding: Self.hello.encoded) == Self.hello)
             #expect(try Hello(decoding: longer.encoded) == Self.hello)
@@ -55,8 +53,7 @@ extension TransportTests {
         }
 
         @Test func `the fields of a hello message match the documentation`() throws {
-            let expected =
-                #"[2, "glm-5.1", "node-ä", "b", 18446744073709551615, 2, 3, 4, 5, "no", true, []]"#
+            let expected = #"[2, "glm-5.1", "node-ä", "b", 18446744073709551615, 2, 3, 4, 5, "no", true, []]"#
             #expect(try CBORValue(decoding: Self.hello.encoded).description == expected)
         }
     }

@@ -1,5 +1,4 @@
-// Real sockets and real TLS on loopback addresses. The suites run one after the other because they
-// share ports.
+// Real sockets and real TLS on loopback addresses. The suites run one after the other because they share ports.
 
 import Base
 import COpenSSL
@@ -94,7 +93,8 @@ final class Agent {
 
 /// Agents `a`, `b`, `c` and so on. Each has its own address and a port that was free just before.
 func agents(_ count: Int, on loop: Loop) throws -> [Agent] {
-    // At the exit, OpenSSL would forget the random generators of other threads, and the leak sanitizer would report them.
+    // At the exit, OpenSSL would forget the random generators of other threads, and the leak sanitizer would report
+    // them.
     OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil)
     return try (0..<count).map { index in
         // Other suites take free ports of 127.0.0.1 at the same time.

@@ -8,13 +8,10 @@ import Testing
     @Test func `the counters are recognised by the words in their names`() throws {
         #expect(
             try NPUOutput.ecc(fixture("ecc-a3"))
-                == ECCCounts(
-                    corrected: 4, uncorrected: 2, uncorrectedEver: 5, isolatedPages: 3))
+                == ECCCounts(corrected: 4, uncorrected: 2, uncorrectedEver: 5, isolatedPages: 3))
     }
 
-    @Test func `the counters of several memories are added, and missing counters are unknown`()
-        throws
-    {
+    @Test func `the counters of several memories are added, and missing counters are unknown`() throws {
         let text = """
             DDR Single Bit Error Count : 1
             DDR Double Bit Error Count : 2
@@ -24,8 +21,7 @@ import Testing
             """
         #expect(
             try NPUOutput.ecc(text)
-                == ECCCounts(
-                    corrected: 11, uncorrected: 22, uncorrectedEver: nil, isolatedPages: nil))
+                == ECCCounts(corrected: 11, uncorrected: 22, uncorrectedEver: nil, isolatedPages: nil))
     }
 
     @Test(arguments: ["", "This device does not support", "HBM Double Bit Error Count : NA"])

@@ -41,24 +41,19 @@ import Testing
         #expect(all.subtracting(all).isEmpty)
     }
 
-    @Test func `a snapshot has only variables that the scripts set or changed, none of the shell`()
-        throws
-    {
+    @Test func `a snapshot has only variables that the scripts set or changed, none of the shell`() throws {
         let before = [
             NamedValue("PATH", "/bin"), NamedValue("HOME", "/root"), NamedValue("EMPTY", ""),
         ]
-        let text =
-            "PATH=/a:/bin\0HOME=/root\0EMPTY=x\0LINES=one\ntwo=2\0PWD=/\0_=/bin/env\0=x\0none\0"
-        let snapshot = EnvironmentSnapshot(
-            scripts: ["/s"], from: before, to: EnvironmentSnapshot.variables(text))
+        let text = "PATH=/a:/bin\0HOME=/root\0EMPTY=x\0LINES=one\ntwo=2\0PWD=/\0_=/bin/env\0=x\0none\0"
+        let snapshot = EnvironmentSnapshot(scripts: ["/s"], from: before, to: EnvironmentSnapshot.variables(text))
         #expect(
             snapshot.variables == [
                 NamedValue("EMPTY", "x"), NamedValue("LINES", "one\ntwo=2"),
                 NamedValue("PATH", "/a:$PATH"),
             ])
         #expect(snapshot.hash.count == 64)
-        #expect(
-            try EnvironmentSnapshot(json: JSONValue(parsing: snapshot.json.compact)) == snapshot)
+        #expect(try EnvironmentSnapshot(json: JSONValue(parsing: snapshot.json.compact)) == snapshot)
         let other = EnvironmentSnapshot(scripts: ["/other"], variables: snapshot.variables)
         #expect(other.hash == snapshot.hash)
     }

@@ -13,9 +13,7 @@ import Testing
             memory: used.map { MemoryUse(usedMegabytes: $0, totalMegabytes: 65536) },
             processes: held
                 ? [
-                    DieProcess(
-                        processID: 7, name: "python3", memoryMegabytes: 60000,
-                        containerProcessID: nil)
+                    DieProcess(processID: 7, name: "python3", memoryMegabytes: 60000, containerProcessID: nil)
                 ] : [])
     }
 
@@ -38,8 +36,7 @@ import Testing
 
     @Test func `a die in use does not change the idle value`() {
         var idle = IdleMemory()
-        idle.learn(
-            from: [Self.die(0, used: 100, held: true), Self.die(1, used: 100)], held: [DieID(1)])
+        idle.learn(from: [Self.die(0, used: 100, held: true), Self.die(1, used: 100)], held: [DieID(1)])
         idle.learn(from: [Self.die(2, used: 61609)], held: [])
         for id in 0..<3 {
             #expect(idle.isIdle(Self.die(id, used: 5000)) == true)

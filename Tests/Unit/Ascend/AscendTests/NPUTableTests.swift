@@ -73,9 +73,7 @@ import Testing
     }
 
     @Test(arguments: [("| 60310 ", "| NA    "), ("| 711042 ", "| -      ")])
-    func `an unreadable process row hides neither dies nor other processes`(
-        old: String, new: String
-    ) throws {
+    func `an unreadable process row hides neither dies nor other processes`(old: String, new: String) throws {
         let text = try fixture("info-a3-25")
         let whole = try NPUTable(parsing: text)
         let broken = text.replacing(old, with: new, maxReplacements: 1)

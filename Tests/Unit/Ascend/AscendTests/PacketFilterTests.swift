@@ -5,9 +5,7 @@ import Testing
 @testable import Ascend
 
 @Suite struct PacketFilterTests {
-    @Test func `the rules of nft for this host are reported, but not those for forwarded packets`()
-        throws
-    {
+    @Test func `the rules of nft for this host are reported, but not those for forwarded packets`() throws {
         let rules = try PacketFilter.nftables(
             """
             table inet filter {
@@ -33,9 +31,7 @@ import Testing
         #expect(
             rules == [
                 FilterRule("nft: inet filter input: policy drop", isForAll: true),
-                FilterRule(
-                    "nft: inet filter guests: ip saddr 10.9.0.0/16 tcp dport 5000-5013 drop",
-                    isForAll: false),
+                FilterRule("nft: inet filter guests: ip saddr 10.9.0.0/16 tcp dport 5000-5013 drop", isForAll: false),
                 FilterRule(
                     "nft: inet filter guests: counter packets 3 bytes 180 reject with icmpx "
                         + "admin-prohibited", isForAll: true),
@@ -46,9 +42,7 @@ import Testing
         }
     }
 
-    @Test func `the rules of iptables for this host are reported, but not those for forwarding`()
-        throws
-    {
+    @Test func `the rules of iptables for this host are reported, but not those for forwarding`() throws {
         let rules = try PacketFilter.iptables(
             """
             -P INPUT ACCEPT
@@ -65,12 +59,8 @@ import Testing
             """)
         #expect(
             rules == [
-                FilterRule(
-                    "iptables: -A site -p tcp -m tcp --dport 60000:60031 -j DROP",
-                    isForAll: false),
-                FilterRule(
-                    "iptables: -A site -j REJECT --reject-with icmp-host-prohibited",
-                    isForAll: true),
+                FilterRule("iptables: -A site -p tcp -m tcp --dport 60000:60031 -j DROP", isForAll: false),
+                FilterRule("iptables: -A site -j REJECT --reject-with icmp-host-prohibited", isForAll: true),
             ])
         let policy = try PacketFilter.iptables("-P INPUT DROP\n-P FORWARD ACCEPT")
         #expect(policy == [FilterRule("iptables: -P INPUT DROP", isForAll: true)])
@@ -84,8 +74,7 @@ import Testing
     }
 
     @Test func `chains that refer to each other do not cause an endless loop`() throws {
-        let rules = try PacketFilter.iptables(
-            "-A INPUT -j a\n-A a -j b\n-A b -j a\n-A b -s 10.0.0.1 -j DROP")
+        let rules = try PacketFilter.iptables("-A INPUT -j a\n-A a -j b\n-A b -j a\n-A b -s 10.0.0.1 -j DROP")
         #expect(rules.map(\.isForAll) == [false])
     }
 }

@@ -96,9 +96,7 @@ import Testing
         ("error-card", .noSuchCard), ("error-a2-spod", .notSupported),
         ("error-find", .notFound), ("error-dcmi", .other),
         ("ip-unset", .notPreset),
-    ]) func `an error message has a kind, its line and a remedy`(
-        name: String, kind: ToolComplaint.Kind
-    ) throws {
+    ]) func `an error message has a kind, its line and a remedy`(name: String, kind: ToolComplaint.Kind) throws {
         let text = try fixture(name)
         let complaint = try #require(ToolComplaint(in: text))
         #expect(complaint.kind == kind)
@@ -126,17 +124,13 @@ import Testing
     @Test(arguments: [
         ("driver-version.info", "25.5.2"), ("toolkit-install.info", "8.5.2"),
         ("atb-version.info", "8.5.2.B031"),
-    ]) func `the version is read from the file of each package`(
-        name: String, version: String
-    ) throws {
+    ]) func `the version is read from the file of each package`(name: String, version: String) throws {
         #expect(try VersionFile(fixture(name)).version() == version)
     }
 
     @Test func `a file without a version is refused`() throws {
         #expect(throws: ParseError.self) { try VersionFile("arch=aarch64\nVersion=\n").version() }
-        #expect(
-            try VersionFile(fixture("toolkit-install.info"))["path"]
-                == "/usr/local/Ascend/cann-8.5.2")
+        #expect(try VersionFile(fixture("toolkit-install.info"))["path"] == "/usr/local/Ascend/cann-8.5.2")
     }
 
     @Test func `package versions are read only from the marked lines`() throws {
@@ -151,12 +145,8 @@ import Testing
 
     @Test func `limits, mounts and hosts files of the system are parsed`() throws {
         let limits = try fixture("limits")
-        #expect(
-            try HostFiles.limit("Max open files", in: limits)
-                == ResourceLimit(soft: 131072, hard: 524288))
-        #expect(
-            try HostFiles.limit("Max locked memory", in: limits)
-                == ResourceLimit(soft: nil, hard: nil))
+        #expect(try HostFiles.limit("Max open files", in: limits) == ResourceLimit(soft: 131072, hard: 524288))
+        #expect(try HostFiles.limit("Max locked memory", in: limits) == ResourceLimit(soft: nil, hard: nil))
         #expect(throws: ParseError.self) { try HostFiles.limit("Max dreams", in: limits) }
         let mounts = try fixture("mounts")
         #expect(HostFiles.tmpfsBytes(at: "/dev/shm", mounts: mounts) == 64 << 30)

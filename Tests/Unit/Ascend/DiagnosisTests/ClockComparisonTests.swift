@@ -11,16 +11,14 @@ import Testing
         Instant(nanoseconds: milliseconds * 1_000_000)
     }
 
-    /// Sends a question and receives the answer after the given trip time. The other clock is ahead
-    /// by the given time.
+    /// Sends a question and receives the answer after the given trip time. The other clock is ahead by the given time.
     private func exchange(
         _ clocks: inout ClockComparison, at milliseconds: Int64, trip: Int64, ahead: Int64,
         delay: Int64, sequence: UInt64 = 1
     ) {
         let start: Int64 = 1_800_000_000_000
         clocks.asked(
-            node, sequence, at: instant(milliseconds),
-            wall: WallTime(millisecondsSinceEpoch: start + milliseconds))
+            node, sequence, at: instant(milliseconds), wall: WallTime(millisecondsSinceEpoch: start + milliseconds))
         clocks.answered(
             node, sequence,
             clock: WallTime(millisecondsSinceEpoch: start + milliseconds + delay + ahead),
@@ -28,9 +26,7 @@ import Testing
     }
 
     @Test(arguments: [-86_400_000, -1500, 0, 3, 250_000] as [Int64], [0, 1, 7, 40] as [Int64])
-    func `the true clock difference always lies within the computed limits`(
-        ahead: Int64, trip: Int64
-    ) throws {
+    func `the true clock difference always lies within the computed limits`(ahead: Int64, trip: Int64) throws {
         for delay in 0...trip {
             var clocks = ClockComparison()
             exchange(&clocks, at: 5, trip: trip, ahead: ahead, delay: delay)

@@ -7,25 +7,19 @@ import Testing
 @Suite struct DiagnoserTests {
     private static let nodes = (0..<4).map { NodeID("node-\($0 + 1)") }
 
-    /// A finding of a rank, the given number of milliseconds after the start, with the given
-    /// uncertainty.
+    /// A finding of a rank, the given number of milliseconds after the start, with the given uncertainty.
     private func said(
-        _ rank: Int, _ kind: String, _ milliseconds: Int64, width: Int64 = 0, die: Int? = nil,
-        accused: Accused? = nil
+        _ rank: Int, _ kind: String, _ milliseconds: Int64, width: Int64 = 0, die: Int? = nil, accused: Accused? = nil
     ) -> RankFinding {
         let time = TimeSpan(
-            earliest: 1_000_000_000 + milliseconds * 1000,
-            latest: 1_000_000_000 + (milliseconds + width) * 1000)
+            earliest: 1_000_000_000 + milliseconds * 1000, latest: 1_000_000_000 + (milliseconds + width) * 1000)
         return RankFinding(
             rank: NodeRank(rank), node: Self.nodes[rank],
-            finding: LogFinding(
-                kind: kind, line: "\(kind) of \(rank)", time: time, die: die, accused: accused),
+            finding: LogFinding(kind: kind, line: "\(kind) of \(rank)", time: time, die: die, accused: accused),
             time: time)
     }
 
-    private func judge(
-        _ findings: [RankFinding], addresses: [String: NodeRank] = [:]
-    ) -> FailureDiagnosis? {
+    private func judge(_ findings: [RankFinding], addresses: [String: NodeRank] = [:]) -> FailureDiagnosis? {
         let judged = Diagnoser.diagnose(findings, nodes: Self.nodes, addresses: addresses)
         #expect(
             Diagnoser.diagnose(findings.reversed(), nodes: Self.nodes, addresses: addresses)
@@ -34,9 +28,7 @@ import Testing
     }
 
     @Test(arguments: [("transfer-engine", ["error-line of 0"]), ("space", [])])
-    func `a cause is shown with the errors before it only if it is a guess`(
-        kind: String, nearby: [String]
-    ) {
+    func `a cause is shown with the errors before it only if it is a guess`(kind: String, nearby: [String]) {
         #expect(judge([said(0, "error-line", 100), said(0, kind, 200)])?.context.nearby == nearby)
     }
 
@@ -58,8 +50,7 @@ import Testing
         #expect(judged?.tiedRanks == [])
         #expect(judged?.otherFindings.map(\.rank.value) == [1, 0])
         #expect(judged?.otherFindings.map(\.milliseconds) == [80, 100])
-        #expect(
-            judged?.summary == "rank 2 on node-3, die 5: out of memory on the NPU: npu-memory of 2")
+        #expect(judged?.summary == "rank 2 on node-3, die 5: out of memory on the NPU: npu-memory of 2")
     }
 
     @Test func `if all other ranks report consequences, a rank that ended silently failed first`() {
@@ -131,8 +122,7 @@ import Testing
     }
 
     @Test func `if two causes cannot be ordered, the diagnosis names both`() throws {
-        let judged = try #require(
-            judge([said(1, "npu-memory", 0, width: 20), said(3, "npu-memory", 10, width: 20)]))
+        let judged = try #require(judge([said(1, "npu-memory", 0, width: 20), said(3, "npu-memory", 10, width: 20)]))
         #expect(judged.rank == NodeRank(1) && judged.tiedRanks == [NodeRank(3)])
         #expect(judged.caveat.contains("rank 3") && judged.caveat.contains("±11 ms"))
     }
@@ -169,8 +159,7 @@ import Testing
     @Test func `extreme times do not crash the diagnosis`() {
         let wild = TimeSpan(earliest: .min, latest: .max)
         let seen = RankFinding(
-            rank: .master, node: Self.nodes[0],
-            finding: LogFinding(kind: "EI0006", line: "", time: wild), time: wild)
+            rank: .master, node: Self.nodes[0], finding: LogFinding(kind: "EI0006", line: "", time: wild), time: wild)
         let judged = judge([seen, said(1, "ended", 0), said(2, "peer-closed", 3)])
         #expect(judged != nil)
         _ = judged?.caveat

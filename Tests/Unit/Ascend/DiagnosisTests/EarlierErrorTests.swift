@@ -36,9 +36,7 @@ private func explained(_ logs: [String]...) throws -> FailureDiagnosis {
             "E0506 07:10:00.100200 7 a.cpp:1] the key is odd",
             "2026-05-06 07:10:00.100200 error 7 pid[7] [BM a.cpp:1] the key is odd",
         ], ["Transfer Engine initialization failed", "could not register"])
-    func `the first error of a library explains the general line after it`(
-        first: String, general: String
-    ) throws {
+    func `the first error of a library explains the general line after it`(first: String, general: String) throws {
         let found = try explained([
             first, native("10:00", "the call failed"), crash("10:01", general),
         ])
@@ -53,16 +51,12 @@ private func explained(_ logs: [String]...) throws -> FailureDiagnosis {
         [native("10:00", "odd"), crash("10:00", "NPU out of memory")],
         ["W0506 07:10:00.100200 7 a.cpp:1] an error", crash("10:00", "x")],
     ])
-    func `an old error or a warning explains nothing, and a known cause needs no reason`(
-        log: [String]
-    ) throws {
+    func `an old error or a warning explains nothing, and a known cause needs no reason`(log: [String]) throws {
         #expect(try explained(log).context.origin == nil)
     }
 
     @Test
-    func `an error of the setup explains failed transfers, unless the engine has served since`()
-        throws
-    {
+    func `an error of the setup explains failed transfers, unless the engine has served since`() throws {
         let start = [native("01:00", "no mapping"), ready("02:00")]
         let end = [
             batch("20:00"), native("20:01", "no session"), line("20:01", "KVTransferError: 1"),
@@ -80,9 +74,7 @@ private func explained(_ logs: [String]...) throws -> FailureDiagnosis {
         (batch("05:02"), "captured-stream"),
         (line("06:00", "\"POST /generate HTTP/1.1\" 200 OK"), "captured-stream"),
     ])
-    func `an error explains a crash only if the engine has not worked since`(
-        sign: String, kind: String
-    ) throws {
+    func `an error explains a crash only if the engine has not worked since`(sign: String, kind: String) throws {
         let rest = [sign, crash("20:00", "x")]
         #expect(try explained([old] + rest).kind == kind)
         #expect(try explained([old], rest).kind == kind)
@@ -99,9 +91,7 @@ private func explained(_ logs: [String]...) throws -> FailureDiagnosis {
     }
 
     @Test(arguments: [("05:00", false), ("20:00", true)])
-    func `an old report of CANN in a new exception is not its cause`(time: String, isCause: Bool)
-        throws
-    {
+    func `an old report of CANN in a new exception is not its cause`(time: String, isCause: Bool) throws {
         let found = try explained([
             ready("06:00"), crash("20:00", "x"),
             "EE9999[PID: 7] 2026-05-06-07:\(time).100.200 (EE9999): no copy",
@@ -110,16 +100,13 @@ private func explained(_ logs: [String]...) throws -> FailureDiagnosis {
         #expect(found.kind == (isCause ? "captured-stream" : "graph-failed"))
     }
 
-    @Test func `the leader does not blame a kill on an error after which another rank has worked`()
-        throws
-    {
+    @Test func `the leader does not blame a kill on an error after which another rank has worked`() throws {
         let always = TimeSpan(earliest: 0, latest: .max / 2)
         var reader = EngineLogReader()
         reader.read(bytes([old, batch("06:00")]), within: always)
         #expect(reader.findings.count == 1 && reader.findingsSinceWork.isEmpty)
         let time = try #require(reader.survivedUntil)
-        let end = LogFinding(
-            kind: "process-killed", line: "", time: TimeSpan(earliest: time, latest: time))
+        let end = LogFinding(kind: "process-killed", line: "", time: TimeSpan(earliest: time, latest: time))
         let all = [LogFinding(phase: .ready, survivedUntil: time), end] + reader.findings
         let nodes = ["a", "b", "c"].map { NodeID($0) }
         let findings = all.enumerated().map {

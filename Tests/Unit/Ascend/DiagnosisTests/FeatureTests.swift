@@ -23,8 +23,7 @@ import Testing
         #expect(found.known.remedy.contains("--max-running-requests"))
     }
 
-    @Test func `the callers of an unknown feature are shown, without those of every stack`() throws
-    {
+    @Test func `the callers of an unknown feature are shown, without those of every stack`() throws {
         let found = try first(traceback(["event_loop_normal", "new_thing", "get"], "KeyError: 1"))
         #expect(found.context.frames.dropFirst() == ["sglang/srt/a.py:7 in new_thing"])
     }

@@ -5,8 +5,7 @@ import Testing
 @testable import Diagnosis
 
 @Suite struct GeneralEntryTests {
-    private static let traceback =
-        "Traceback (most recent call last):\n  File \"a.py\", line 1, in f"
+    private static let traceback = "Traceback (most recent call last):\n  File \"a.py\", line 1, in f"
 
     /// Each entry of the log gets a prefix, five seconds after the one before.
     private func first(_ entries: String...) throws -> FailureDiagnosis {
@@ -16,13 +15,11 @@ import Testing
 
     @Test func `a special entry replaces the general one that came before it`() throws {
         let found = try first(
-            "KVTransferError: Failed to send", "fine", "fine",
-            "KVTransferError: session 192.0.2.7:9 is not alive")
+            "KVTransferError: Failed to send", "fine", "fine", "KVTransferError: session 192.0.2.7:9 is not alive")
         #expect(found.kind == "session-barred")
     }
 
-    @Test func `a repetition with other words is shown, and one with other numbers is not`() throws
-    {
+    @Test func `a repetition with other words is shown, and one with other numbers is not`() throws {
         let found = try first("KVTransferError: 1", "KVTransferError: 2", "KVTransferError: new")
         #expect(found.context.message == ["[2026-05-06 07:08:20 TP0] KVTransferError: new"])
     }
@@ -37,9 +34,7 @@ import Testing
         #expect(try first("Failed to start:\nthe key is old").context.message == ["the key is old"])
     }
 
-    @Test func `the line above a traceback is shown with it, and an earlier unknown one is not`()
-        throws
-    {
+    @Test func `the line above a traceback is shown with it, and an earlier unknown one is not`() throws {
         let found = try first("Failed early", "Failed to attach\n\(Self.traceback)\nKeyError: 1")
         #expect(found.context.nearby == ["[2026-05-06 07:08:15 TP0] Failed to attach"])
     }

@@ -7,8 +7,7 @@ import Testing
 @Suite struct HealthyLogTests {
     private static let ready = "[2026-05-06 07:09:00] The server is fired up and ready to roll!"
     private static let batch = "[2026-05-06 07:30:00 TP0] Decode batch, #running-req: 1"
-    private static let traceback =
-        "Traceback (most recent call last):\n  File \"a.py\", line 1, in f"
+    private static let traceback = "Traceback (most recent call last):\n  File \"a.py\", line 1, in f"
 
     private func first(_ lines: String...) -> String? {
         LogExplanation([("a", Array(lines.joined(separator: "\n").utf8))]).first?.kind
@@ -19,7 +18,10 @@ import Testing
         "Exception in ASGI application\n\(traceback)\nstarlette.requests.ClientDisconnect",
         "[2026-05-06 07:10:00] INFO:     192.0.2.5:1 - \"GET /MemoryError HTTP/1.1\" 404 Not Found",
         "2026-05-06 07:10:00.1 WARN [7-9][SMEM a.cpp:1 Link] the first try failed",
-        "2026-05-06 07:10:00.1 ERROR [7-9][AccLink a.cpp:1 Accept] Failed to read header from the socket connected from 192.0.2.5:1",
+        """
+        2026-05-06 07:10:00.1 ERROR [7-9][AccLink a.cpp:1 Accept] Failed to read header from the socket connected \
+        from 192.0.2.5:1
+        """,
     ])
     func `what a client or an optional step causes is no finding`(text: String) {
         #expect(RecogniserTests.read(text + "\n").isEmpty)

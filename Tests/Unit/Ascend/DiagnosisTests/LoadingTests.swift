@@ -46,29 +46,21 @@ import Testing
         Case("[2026-05-06 07:08:09 TP2] Init parallel ends. elapsed=0.31 s", .weights),
         Case("Capturing prefill shape (num_tokens=64):  50%|#####     | 4/8", .graphs, 0.5),
         Case("[2026-05-06 07:08:09 DP0 TP0 EP0] Load weight begin. avail mem=60.11 GB", .weights),
-        Case(
-            "Loading safetensors checkpoint shards:   0% Completed | 0/40 [00:00<?, ?it/s]",
-            .weights, 0),
-        Case(
-            "\rLoading safetensors checkpoint shards:  25% Completed | 10/40 [00:31<01:33]",
-            .weights, 0.25),
+        Case("Loading safetensors checkpoint shards:   0% Completed | 0/40 [00:00<?, ?it/s]", .weights, 0),
+        Case("\rLoading safetensors checkpoint shards:  25% Completed | 10/40 [00:31<01:33]", .weights, 0.25),
         Case("Multi-thread loading shards: 100% Completed | 8/8 [00:31<00:00]", .weights, 1),
         Case("Multi-thread loading shards:  50%|#####     | 4/8 [00:31<00:00]", .weights, 0.5),
         Case("[2026-05-06 07:08:09 TP0] Load weight end. type=GlmMoe, avail mem=9 GB", .memory),
         Case("[2026-05-06 07:08:09 TP0] KV Cache is allocated. #tokens: 7", .memory),
         Case("[2026-05-06 07:08:09 TP0] Memory pool end. avail mem=4.56 GB", .memory),
         Case("[2026-05-06 07:08:09 TP0] Capture npu graph begin. avail mem=4.56 GB", .graphs),
-        Case(
-            "Capturing batches (bs=8 avail_mem=4.21 GB):  33%|███▎      | 4/12 [00:09<00:17]",
-            .graphs, 1.0 / 3),
+        Case("Capturing batches (bs=8 avail_mem=4.21 GB):  33%|███▎      | 4/12 [00:09<00:17]", .graphs, 1.0 / 3),
         Case("[2026-05-06 07:08:09] INFO:     Uvicorn running on http://10.1.1.1:8000", .warmup),
         Case("[2026-05-06 07:08:09] Start of pd disaggregation warmup ...", .warmup),
         Case("[2026-05-06 07:08:09] The server is fired up and ready to roll!", .ready),
     ]
 
-    @Test(arguments: cases) func `a log line determines the phase and the fraction of loading`(
-        line: Case
-    ) {
+    @Test(arguments: cases) func `a log line determines the phase and the fraction of loading`(line: Case) {
         let progress = read(line.line + "\n")
         #expect(progress?.phase == line.phase)
         #expect(progress?.fraction == line.fraction)

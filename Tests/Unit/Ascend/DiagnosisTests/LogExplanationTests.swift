@@ -50,10 +50,7 @@ import Testing
         ("mem_fraction_static=0.7,\n\(load)60.8 GB\n\(load)9.10 GB\n\(noMemory)", "is too small"),
         ("\(noMemory) It is mem_fraction_static=0.2.", "is too small"),
         ("EZ9999: a call failed, error code is 507999", "code that glm-agent does not know"),
-        (
-            "[rank3]: Traceback (most recent call last):\n[rank3]:   File x\n[rank3]: E: EI0006: late",
-            "no link"
-        ),
+        ("[rank3]: Traceback (most recent call last):\n[rank3]:   File x\n[rank3]: E: EI0006: late", "no link"),
     ])
     func `the text around an error decides what it means`(log: String, title: String) throws {
         let first = try #require(explain(log).first)
@@ -65,9 +62,7 @@ import Testing
         #expect(explanation.first?.kind == "EI0016")
     }
 
-    @Test(arguments: ["", "all is well\n"]) func `a log without an error explains nothing`(
-        log: String
-    ) {
+    @Test(arguments: ["", "all is well\n"]) func `a log without an error explains nothing`(log: String) {
         #expect(explain(log).first == nil)
     }
 }

@@ -8,8 +8,7 @@ import Testing
     private static let now: Int64 = 1_900_000_000_000_000
 
     static func read(
-        _ text: String, shape: EngineShape? = nil, from earliest: Int64 = 0,
-        until latest: Int64 = now
+        _ text: String, shape: EngineShape? = nil, from earliest: Int64 = 0, until latest: Int64 = now
     ) -> [LogFinding] {
         var reader = EngineLogReader(shape: shape)
         reader.read(Array(text.utf8), within: TimeSpan(earliest: earliest, latest: latest))
@@ -48,9 +47,7 @@ import Testing
 
     @Test func `every kind of failure has a title, a meaning and a remedy`() {
         for kind in FailureKind.all {
-            #expect(
-                !kind.samples.isEmpty || (kind.patterns + kind.codes).isEmpty,
-                "\(kind.id) needs a sample line")
+            #expect(!kind.samples.isEmpty || (kind.patterns + kind.codes).isEmpty, "\(kind.id) needs a sample line")
             #expect(!kind.meaning.hasSuffix(".") && !kind.remedy.hasSuffix("."), "\(kind.id)")
             #expect(FailureKind.named(kind.id) == kind)
             #expect(!kind.isGuess || kind.outlook == .mayHeal, "\(kind.id)")
@@ -71,9 +68,7 @@ import Testing
         #expect(Self.read(line + "\n").isEmpty)
     }
 
-    @Test func `a traceback is classified by its last line and belongs to the rank that began it`()
-        throws
-    {
+    @Test func `a traceback is classified by its last line and belongs to the rank that began it`() throws {
         let found = Self.read(
             """
             [2026-05-06 07:08:09 PP1 TP3] Scheduler hit an exception: Traceback (most recent call last):
@@ -91,8 +86,7 @@ import Testing
         #expect(first.time.latest - first.time.earliest == 999_999)
     }
 
-    @Test func `the reason in the lines after an exception is found with its rank and time`() throws
-    {
+    @Test func `the reason in the lines after an exception is found with its rank and time`() throws {
         let found = Self.read(
             """
             [2026-05-06 07:08:09 TP1] Scheduler hit an exception: Traceback (most recent call last):
@@ -127,9 +121,7 @@ import Testing
             "find the other process"
         ),
     ])
-    func `the numbers near a message about memory decide the remedy`(
-        log: String, remedy: String
-    ) throws {
+    func `the numbers near a message about memory decide the remedy`(log: String, remedy: String) throws {
         let found = try #require(Self.read(log + "\n").last)
         let kind = FailureKind.named(found.kind, saying: found.line)
         #expect(kind.remedy.hasPrefix(remedy), "\(found.line): \(kind.remedy)")
@@ -152,12 +144,10 @@ import Testing
         let agents = Self.read("x Failed to connect agent[17,18,] y\n", shape: shape).first?.accused
         #expect(agents == Accused(worldRanks: [17, 18], nodeRank: 1, die: 1))
         let row = Self.read(
-            "| 10.9.8.7(20) | 16666 | 10.9.8.6(0) | 0 | server | time out | DISABLE |\n",
-            shape: shape
+            "| 10.9.8.7(20) | 16666 | 10.9.8.6(0) | 0 | server | time out | DISABLE |\n", shape: shape
         ).first?.accused
         #expect(row == Accused(worldRanks: [20], nodeRank: 1, die: 4))
-        let beat = Self.read("Cluster Exception Location[IP/ID]:[10.9.8.7/3], [Stuck Occurred]\n")
-            .first?.accused
+        let beat = Self.read("Cluster Exception Location[IP/ID]:[10.9.8.7/3], [Stuck Occurred]\n").first?.accused
         #expect(beat == Accused(worldRanks: [], nodeRank: nil, address: "10.9.8.7", die: 3))
     }
 
@@ -171,9 +161,7 @@ import Testing
         ("[ERROR] 2026-05-06-07:08:09 (PID:7, Device:3, RankID:19) EI0016", 0, 999_999),
         ("[2026-05-06T07:08:09.250Z prefill-node0] EI0016", 250_000, 999),
     ])
-    func `the time of a log line is as exact as it is written`(
-        line: String, part: Int64, width: Int64
-    ) {
+    func `the time of a log line is as exact as it is written`(line: String, part: Int64, width: Int64) {
         let time = Self.read(line + "\n").first?.time
         #expect(time?.earliest == 1_778_051_289_000_000 + part)
         #expect(time.map { $0.latest - $0.earliest } == width)
@@ -182,8 +170,7 @@ import Testing
     @Test func `log times use the host's time zone, and impossible times are ignored`() {
         var reader = EngineLogReader()
         let seen = TimeSpan(earliest: 1_778_022_480_000_000, latest: 1_778_022_490_000_000)
-        reader.read(
-            Array("[2026-05-06 07:08:09] EI0016\n".utf8), within: seen, zone: 8 * 3600)
+        reader.read(Array("[2026-05-06 07:08:09] EI0016\n".utf8), within: seen, zone: 8 * 3600)
         #expect(reader.findings.first?.time.earliest == 1_778_022_489_000_000)
         reader = EngineLogReader()
         reader.read(Array("[2026-05-06 07:08:09] EI0016\n".utf8), within: seen)
@@ -206,9 +193,7 @@ import Testing
         #expect(found.first?.kind == "EI0016")
     }
 
-    @Test(arguments: 0..<200 as Range<UInt64>) func `invalid log bytes never crash the parser`(
-        seed: UInt64
-    ) {
+    @Test(arguments: 0..<200 as Range<UInt64>) func `invalid log bytes never crash the parser`(seed: UInt64) {
         var generator = Generator(state: seed)
         let words =
             Self.samples.map(\.line) + [
@@ -225,8 +210,7 @@ import Testing
             }
         }
         bytes += [UInt8](repeating: 0x41, count: 300_000)
-        var reader = EngineLogReader(
-            shape: EngineShape(tensorParallel: 4, pipelineParallel: 8, nodes: 2))
+        var reader = EngineLogReader(shape: EngineShape(tensorParallel: 4, pipelineParallel: 8, nodes: 2))
         reader.read(bytes, within: TimeSpan(earliest: .min, latest: .max))
         #expect(reader.findings.count <= Recogniser.limit, "seed \(seed)")
         #expect(reader.findings.allSatisfy { $0.line.count <= LogFinding.lineLimit })

@@ -8,8 +8,7 @@ import Testing
 @Suite struct StructureTests {
     private static let head = "Traceback (most recent call last):"
     private static let inSGLang = "  File \"/src/sglang/python/sglang/srt/a.py\", line 7, in run"
-    private static let inPackage =
-        "  File \"/usr/lib/python3.11/site-packages/pkg/b.py\", line 9, in f"
+    private static let inPackage = "  File \"/usr/lib/python3.11/site-packages/pkg/b.py\", line 9, in f"
     private static let frames = [
         "pkg/b.py:9 in f (package pkg)", "sglang/srt/a.py:7 in run (package sglang)",
     ]
@@ -24,9 +23,7 @@ import Testing
     @Test(arguments: [
         "", "[rank3]: ", "\u{1B}[36m(Worker pid=7)\u{1B}[0m ERROR 05-06 07:08:09 [core.py:1] ",
     ])
-    func `a chain is told by its last exception, whole message, innermost frame and origin`(
-        margin: String
-    ) throws {
+    func `a chain is told by its last exception, whole message, innermost frame and origin`(margin: String) throws {
         let chain = [
             Self.head, Self.inSGLang, "KeyError: 'a'", "",
             "During handling of the above exception, another exception occurred:", "", Self.head,
@@ -39,8 +36,7 @@ import Testing
         let origin = "KeyError: 'a', at \(Self.frames[1])"
         #expect(
             found.context
-                == LogContext(
-                    phase: .weights, message: ["two", "three"], frames: Self.frames, origin: origin)
+                == LogContext(phase: .weights, message: ["two", "three"], frames: Self.frames, origin: origin)
         )
     }
 
@@ -59,10 +55,7 @@ import Testing
     /// A log, and the kind, the deciding line and the innermost frame of its failure.
     @Test(
         arguments: [
-            (
-                [head, inSGLang, "INFO: another process", inPackage, "OSError: x"], "exception",
-                "OSError: x", frames[0]
-            ),
+            ([head, inSGLang, "INFO: another process", inPackage, "OSError: x"], "exception", "OSError: x", frames[0]),
             ([head, inPackage], "traceback-cut-off", head, frames[0]),
             (
                 [
@@ -95,8 +88,8 @@ import Testing
                 "inner-error", "the axis is odd", frames[0]
             ),
             (
-                ["WARNING: ImportError: optional", head, inPackage, "KeyError: 1"], "exception",
-                "KeyError: 1", frames[0]
+                ["WARNING: ImportError: optional", head, inPackage, "KeyError: 1"], "exception", "KeyError: 1",
+                frames[0]
             ),
             (
                 ["py: symbol lookup error: a.so: undefined symbol: f"], "software",
@@ -106,15 +99,10 @@ import Testing
                 ["Exception in ASGI application", head, inPackage, "KeyError: 1"], "request-failed",
                 "KeyError: 1", frames[0]
             ),
-            (
-                ["ERROR harmless", "Exit code: -9", head, inSGLang, "EOFError"], "child-killed",
-                "Exit code: -9", nil
-            ),
+            (["ERROR harmless", "Exit code: -9", head, inSGLang, "EOFError"], "child-killed", "Exit code: -9", nil),
             (["ERROR the disk is odd", "bye"], "error-line", "ERROR the disk is odd", nil),
         ] as [([String], String, String, String?)])
-    func `each form of an error has a deciding line`(
-        log: [String], kind: String, line: String, frame: String?
-    ) throws {
+    func `each form of an error has a deciding line`(log: [String], kind: String, line: String, frame: String?) throws {
         let found = try first(log)
         #expect(found.kind == kind && found.line == line, "\(found)")
         #expect(found.context.frames.first == frame)
@@ -132,14 +120,8 @@ import Testing
             "local disk", false
         ),
         ([loads, "RuntimeError: NPU out of memory."], "more dies", false),
-        (
-            [serves, "RuntimeError: Decode out of memory. Try to lower"], "a larger --mem-fraction",
-            false
-        ),
-        (
-            ["Initialization failed. warmup error: \(head)", "AssertionError: <Response [502]>"],
-            "no_proxy", true
-        ),
+        ([serves, "RuntimeError: Decode out of memory. Try to lower"], "a larger --mem-fraction", false),
+        (["Initialization failed. warmup error: \(head)", "AssertionError: <Response [502]>"], "no_proxy", true),
     ])
     func `the phase and the frames decide between meanings, or else the meaning is a guess`(
         log: [String], remedy: String, isGuess: Bool
@@ -154,12 +136,9 @@ import Testing
             "[2026-05-06 07:17:00 TP0] ValueError: TP rank 0 could finish the model loading, but",
         ]
         let found = try first(waits, [Self.loads], Array(waits.prefix(2)))
-        #expect(
-            found.rank == NodeRank(1) && found.accuser == .master && found.context.phase == .weights
-        )
+        #expect(found.rank == NodeRank(1) && found.accuser == .master && found.context.phase == .weights)
         #expect(try first(waits, waits).accuser == nil)
-        let barrier =
-            "RuntimeError: [Rank 0]: Ranks 17, 18 failed to pass monitoredBarrier in 9 ms\n"
+        let barrier = "RuntimeError: [Rank 0]: Ranks 17, 18 failed to pass monitoredBarrier in 9 ms\n"
         #expect(RecogniserTests.read(barrier).first?.accused?.worldRanks == [17, 18])
     }
 
@@ -176,8 +155,7 @@ import Testing
             return Diagnoser.diagnose(findings, nodes: [NodeID("n"), NodeID("m")])
         }
         let killed = diagnosis("The kernel has killed 1", count: 1, on: 0)
-        #expect(
-            killed?.known.title.contains("out of memory") == true && killed?.isAccident == false)
+        #expect(killed?.known.title.contains("out of memory") == true && killed?.isAccident == false)
         for other in [
             diagnosis("The kernel has killed 1", count: 1, on: 1),
             diagnosis("The kernel has not killed", count: 0, on: 0),
@@ -202,12 +180,9 @@ import Testing
 
     @Test func `the same exception in the same frame is the same failure`() throws {
         let one = try first([Self.head, Self.inPackage, "KeyError: 'a'"])
-        #expect(
-            one.signature == (try first([Self.head, Self.inPackage, "KeyError: 'b'"])).signature)
-        #expect(
-            one.signature != (try first([Self.head, Self.inSGLang, "KeyError: 'a'"])).signature)
-        #expect(
-            one.signature != (try first([Self.head, Self.inPackage, "OSError: 'a'"])).signature)
+        #expect(one.signature == (try first([Self.head, Self.inPackage, "KeyError: 'b'"])).signature)
+        #expect(one.signature != (try first([Self.head, Self.inSGLang, "KeyError: 'a'"])).signature)
+        #expect(one.signature != (try first([Self.head, Self.inPackage, "OSError: 'a'"])).signature)
     }
 
     @Test func `a fault of an engine that has served may heal`() throws {
@@ -226,9 +201,7 @@ import Testing
         ("2026-05-06T07:08:09.123456789Z ", ""), ("May  6 07:08:09 node-1 python3[7]: ", ""),
         (#"{"log": ""#, #"\n", "stream": "stderr"}"#),
     ])
-    func `what Docker or the journal adds to a line hides no traceback`(left: String, right: String)
-        throws
-    {
+    func `what Docker or the journal adds to a line hides no traceback`(left: String, right: String) throws {
         let lines = [
             "Traceback (most recent call last):", "  File a.py, line 3, in f", "KeyError: 1",
         ]

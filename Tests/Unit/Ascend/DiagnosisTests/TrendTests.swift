@@ -32,9 +32,7 @@ import Testing
     ]
 
     @Test(arguments: FailureKind.all.filter(\.isTrend).map(\.id))
-    func `a state of the numbers is a finding when it has lasted, and until it ends`(id: String)
-        throws
-    {
+    func `a state of the numbers is a finding when it has lasted, and until it ends`(id: String) throws {
         let bad = "\(Self.healthy), \(try #require(Self.changes[id]))"
         #expect(kind([Self.healthy, bad, bad]) == nil)
         #expect(kind([Self.healthy, bad, bad, bad]) == id)
@@ -50,16 +48,12 @@ import Testing
         #expect(explain([line, line, line, line]).first == nil)
     }
 
-    @Test func `a log without an error tells the rank that is behind, and the line that repeats`()
-        throws
-    {
+    @Test func `a log without an error tells the rank that is behind, and the line that repeats`() throws {
         let lines =
             ["TP0] Load weight begin", "TP1] Load weight begin", "TP0] Load weight end"]
             + (1...9).map { "TP1] Waiting for lock \($0)" }
-        let ending = try #require(explain(lines.map { "[2026-05-06 07:10:00 \($0)" }).endings.first)
-            .ending
+        let ending = try #require(explain(lines.map { "[2026-05-06 07:10:00 \($0)" }).endings.first).ending
         #expect(ending.phase == .memory && ending.behind == ["TP1"])
-        #expect(
-            ending.lines.last?.count == 9 && ending.lines.last?.text.hasSuffix("lock 9") == true)
+        #expect(ending.lines.last?.count == 9 && ending.lines.last?.text.hasSuffix("lock 9") == true)
     }
 }

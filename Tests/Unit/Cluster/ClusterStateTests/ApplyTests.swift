@@ -114,9 +114,7 @@ import Testing
         (EndCause.Kind.failure, true), (.nodeLost, true), (.planChanged, true),
         (.byOperator, false),
     ])
-    func `a launch that the operator ordered does not count as a restart`(
-        kind: EndCause.Kind, counts: Bool
-    ) {
+    func `a launch that the operator ordered does not count as a restart`(kind: EndCause.Kind, counts: Bool) {
         let state = Self.state(.launch, .end(Fixture.cause(kind)), .launch)
         #expect(state.record(of: Self.prefill).restarts == (counts ? 1 : 0))
         let ordered = Self.state(.launch, .order(.restart(Self.prefill)), .launch)
@@ -124,8 +122,7 @@ import Testing
     }
 
     @Test func `the last failure is kept until there is a newer one`() {
-        let first = GroupFailure(
-            generation: Generation(1), cause: Self.failure, time: Fixture.time)
+        let first = GroupFailure(generation: Generation(1), cause: Self.failure, time: Fixture.time)
         var state = Self.state(.launch)
         #expect(state.record(of: Self.prefill).lastFailure == nil)
         state.end()
@@ -153,8 +150,7 @@ import Testing
         state.launch()
         // Another leader's clock may be behind.
         state.load(at: WallTime(millisecondsSinceEpoch: .min))
-        #expect(
-            state.events.last?.text == "prefill-0 serves; restart of generation 1 (failure)")
+        #expect(state.events.last?.text == "prefill-0 serves; restart of generation 1 (failure)")
     }
 
     @Test func `each arrival and each loss of a node is recorded once`() {
@@ -175,9 +171,7 @@ import Testing
         var state = Self.state(.launch)
         for term in 1...2000 {
             state.elected(NodeID("node-\(term % 3)"), term: UInt64(term), Fixture.stamp)
-            state.notePresence(
-                joined: state.present.isEmpty ? [NodeID("a")] : [], lost: state.present,
-                Fixture.stamp)
+            state.notePresence(joined: state.present.isEmpty ? [NodeID("a")] : [], lost: state.present, Fixture.stamp)
         }
         let kinds = state.events.map(\.kind)
         #expect(kinds.prefix(3) == [.deployed, .planned, .launched])
@@ -188,10 +182,7 @@ import Testing
     /// An operator's command, the state before it, and the text that the operator reads.
     @Test(
         arguments: [
-            (
-                .restart(prefill), state(.launch),
-                "prefill-0: restart agreed. Watch: glm-agent status"
-            ),
+            (.restart(prefill), state(.launch), "prefill-0: restart agreed. Watch: glm-agent status"),
             (
                 .stop(prefill), state(.launch),
                 "prefill-0: stop agreed; it is not launched until: glm-agent start prefill-0"
@@ -200,10 +191,7 @@ import Testing
                 .start(prefill), state(.order(.stop(nil))),
                 "prefill-0: start agreed; the whole deployment is stopped, so it waits for: glm-agent start"
             ),
-            (
-                .start(nil), state(.order(.stop(nil))),
-                "the deployment: start agreed. Watch: glm-agent status"
-            ),
+            (.start(nil), state(.order(.stop(nil))), "the deployment: start agreed. Watch: glm-agent status"),
         ] as [(Order, ReplicatedState, String)])
     func `an operator reads what was accepted and what happens next`(
         action: Order, state: ReplicatedState, text: String
@@ -255,9 +243,7 @@ import Testing
         var state = Self.givenUp
         state.take(.start(group))
         let record = state.record(of: Self.prefill)
-        #expect(
-            Self.givenUp.record(of: Self.prefill).isGivenUp && !record.isGivenUp
-                && record.failures == 0)
+        #expect(Self.givenUp.record(of: Self.prefill).isGivenUp && !record.isGivenUp && record.failures == 0)
     }
 
     @Test func `a group that is not planned is not wanted`() {
@@ -292,8 +278,7 @@ import Testing
     @Test func `an event contains its node, group, generation and time`() {
         let state = Self.state(.launch, .fail)
         let event = state.events[3]
-        #expect(
-            event.content == .ended(Self.prefill, Generation(1), Self.failure))
+        #expect(event.content == .ended(Self.prefill, Generation(1), Self.failure))
         #expect(event.sequence == 4 && event.time == Fixture.time && event.kind == .ended)
         #expect(event.node == NodeID("node-2") && event.group == Self.prefill)
         #expect(event.generation == Generation(1))

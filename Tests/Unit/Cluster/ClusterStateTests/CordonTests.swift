@@ -33,8 +33,7 @@ import Testing
     @Test
     mutating func `a drain can follow a cordon, and a forced drain a drain, but not the reverse`() {
         state.take(.cordon(second, .cordon))
-        #expect(
-            changesNothing(.cordon(second, .cordon), "node-2 is cordoned already; nothing changes"))
+        #expect(changesNothing(.cordon(second, .cordon), "node-2 is cordoned already; nothing changes"))
         state.take(.cordon(second, .drain))
         let drained = "node-2 is drained already, or being drained; nothing changes"
         #expect(changesNothing(.cordon(second, .cordon), drained))
@@ -61,9 +60,7 @@ import Testing
     }
 
     @Test mutating func `an operator reads what a cordon or a drain changes`() {
-        #expect(
-            state.consequence(of: .cordon(second, .drain)).text
-                == "node-2: drain agreed; it gets no new rank")
+        #expect(state.consequence(of: .cordon(second, .drain)).text == "node-2: drain agreed; it gets no new rank")
 
         #expect(
             state.consequence(of: .cordon(second, .cordon)).text.hasSuffix(

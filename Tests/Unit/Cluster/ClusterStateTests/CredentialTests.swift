@@ -20,9 +20,7 @@ import Testing
         return JoinToken(using: &generator, expires: Fixture.time + lifetime)
     }
 
-    private func refusal(
-        to key: NodeKey, secret: Bool = false, token: Bool = false
-    ) -> Credential.Refusal? {
+    private func refusal(to key: NodeKey, secret: Bool = false, token: Bool = false) -> Credential.Refusal? {
         state.roster.credentials[node.node, default: Credential()]
             .refusal(to: key, knowsSecret: secret, knowsToken: token, at: Fixture.time)
     }

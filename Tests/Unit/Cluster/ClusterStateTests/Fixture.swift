@@ -28,9 +28,7 @@ enum Fixture {
     }
 
     static func deployment(_ name: String) -> Deployment {
-        Deployment(
-            profile: .named(name), modelPath: "/model",
-            engine: .rehearsal)
+        Deployment(profile: .named(name), modelPath: "/model", engine: .rehearsal)
     }
 
     /// The first deployment and its plan. Nothing is launched yet.
@@ -70,8 +68,7 @@ extension ReplicatedState {
     }
 
     /// Why an order would be refused. A refusal must change nothing.
-    func refusal(_ order: Order, sourceLocation: SourceLocation = #_sourceLocation) -> OrderRefusal?
-    {
+    func refusal(_ order: Order, sourceLocation: SourceLocation = #_sourceLocation) -> OrderRefusal? {
         var copy = self
         let refusal = copy.apply(order, Fixture.stamp)
         #expect(refusal == nil || copy == self, sourceLocation: sourceLocation)
@@ -81,9 +78,7 @@ extension ReplicatedState {
     /// Launches the next generation of a planned group.
     mutating func launch(_ name: String = "prefill-0", memfabric: String = "unknown") {
         let group = plan?.group(GroupName(name)) ?? Fixture.group(name, nodes: ["node-4"])
-        launch(
-            group, transfer: group.store == nil ? nil : Version(memfabric).map(TransferRule.init),
-            Fixture.stamp)
+        launch(group, transfer: group.store == nil ? nil : Version(memfabric).map(TransferRule.init), Fixture.stamp)
     }
 
     /// The latest generation of a group answers.

@@ -7,9 +7,7 @@ import Supervision
 import Testing
 
 @Suite struct InvariantTests {
-    @Test(arguments: UInt64(0)..<12) func `no sequence of changes breaks a rule of the state`(
-        seed: UInt64
-    ) throws {
+    @Test(arguments: UInt64(0)..<12) func `no sequence of changes breaks a rule of the state`(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         var (state, replica) = (Fixture.planned, Replica())
         for step in 0..<400 {
@@ -19,9 +17,7 @@ import Testing
             replica.apply(replica.transaction(to: state))
             try #require(replica.state == state, place)
         }
-        #expect(
-            state.groups.allSatisfy { $0.generation.value > 2 }, "seed \(seed): too little happened"
-        )
+        #expect(state.groups.allSatisfy { $0.generation.value > 2 }, "seed \(seed): too little happened")
     }
 
     private func check(_ state: ReplicatedState, after before: ReplicatedState, _ place: Comment) {
@@ -47,14 +43,12 @@ import Testing
         case 0: state.apply(.apply(Fixture.deployment(generator.pick(["a", "b"]))), stamp)
         case 1, 2:
             let nodes = generator.chance(0.3) ? ["node-4"] : nil
-            state.replan(
-                Fixture.plan(state.epoch.next.value, revision: state.revision, nodes: nodes), stamp)
+            state.replan(Fixture.plan(state.epoch.next.value, revision: state.revision, nodes: nodes), stamp)
         case 3...7: if state.current(of: group) == nil { state.launch(name) }
         case 8...11: state.end(name, by: Fixture.cause(generator.pick(EndCause.Kind.allCases)))
         case 12: state.settle(state.record(of: group).id, stamp)
         case 13:
-            state.take(
-                .stop(generator.pick([nil, group]), Strategy(isAtOnce: generator.chance(0.5))))
+            state.take(.stop(generator.pick([nil, group]), Strategy(isAtOnce: generator.chance(0.5))))
         case 14: state.take(.start(generator.pick([nil, group])))
         case 15: state.elected(NodeID("node-1"), term: generator.next() % 20, stamp)
         case 16: state.notePresence(joined: nodes, stamp)

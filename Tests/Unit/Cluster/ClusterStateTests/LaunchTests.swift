@@ -48,8 +48,7 @@ import Testing
     }
 
     @Test(arguments: [EndCause.Kind.nodeLost, .byOperator, .planChanged])
-    mutating func `after an end without a failure, a group is launched at once`(kind: EndCause.Kind)
-    {
+    mutating func `after an end without a failure, a group is launched at once`(kind: EndCause.Kind) {
         state.end("decode-0", by: Fixture.cause(kind))
         #expect(wait() == nil)
     }
@@ -64,8 +63,7 @@ import Testing
     }
 
     enum Obstacle {
-        case leftovers, stop, stopWithLeftovers, absentNode, silentNode, staleNode, examination,
-            finding
+        case leftovers, stop, stopWithLeftovers, absentNode, silentNode, staleNode, examination, finding
     }
 
     private static let finding = GateFinding(.blocks, .dies, node: last, evidence: "a die is bad")
@@ -86,9 +84,7 @@ import Testing
             (.examination, .waiting, .waits(.examination(isRepeated: false))),
             (
                 .finding, .waiting,
-                .waits(
-                    .gateFinding(
-                        check: finding.check.number, node: last, evidence: finding.text, more: 0))
+                .waits(.gateFinding(check: finding.check.number, node: last, evidence: finding.text, more: 0))
             ),
         ] as [(Obstacle, GroupCondition, GroupReason?)])
     mutating func `each obstacle delays the launch and is named`(
@@ -132,8 +128,7 @@ import Testing
     @Test mutating func `a prefill group returns only when decode has noticed its end`() throws {
         let silence = try #require(state.deployment?.profile.decodeHeartbeatTimeout)
         state.take(.restart(Self.prefill, .atOnce))
-        #expect(
-            wait(of: Self.prefill)?.reason == .waits(.decodeTimeout(silence), lastEnd: .restarted))
+        #expect(wait(of: Self.prefill)?.reason == .waits(.decodeTimeout(silence), lastEnd: .restarted))
         #expect(dueIn == silence)
         seen.groups[Self.prefill, default: GroupFacts()].goneFor = silence
         #expect(wait(of: Self.prefill) == nil)
@@ -161,18 +156,13 @@ import Testing
         let first = wait()
         let (pause, full) = (try #require(first?.launchIn), Duration.seconds(seconds))
         #expect((full / 2...full).contains(pause))
-        #expect(
-            first?.reason
-                == .backoff(
-                    state.restartRule(of: Self.decode), lastEnd: Fixture.cause(.failure).reason))
+        #expect(first?.reason == .backoff(state.restartRule(of: Self.decode), lastEnd: Fixture.cause(.failure).reason))
         // The launch gate examines the nodes in the last ten seconds.
         #expect(first?.isLaunchNear == (pause <= .seconds(10)))
         #expect(dueIn == (pause <= .seconds(10) ? pause : pause - .seconds(10)))
         facts.goneFor = pause - .milliseconds(1)
         let last = wait()
-        #expect(
-            last?.condition == .backoff && last?.launchIn == .milliseconds(1)
-                && last?.isLaunchNear == true)
+        #expect(last?.condition == .backoff && last?.launchIn == .milliseconds(1) && last?.isLaunchNear == true)
         facts.goneFor = pause
         #expect(wait() == nil)
     }
@@ -185,17 +175,14 @@ import Testing
     }
 
     @Test
-    mutating func `a first start that cannot heal is given up after its last processes have ended`()
-        throws
-    {
+    mutating func `a first start that cannot heal is given up after its last processes have ended`() throws {
         let deployment = try #require(state.deployment)
         let kind = try #require(
             FailureKind.all.first {
                 $0.role == .cause && $0.outlook == .needsChange && !$0.samples.isEmpty
             })
         var cause = Fixture.cause(.failure)
-        cause.diagnosis = FailureDiagnosis(
-            kind, of: RankPlace(NodeRank(1), on: Self.last), at: Fixture.time)
+        cause.diagnosis = FailureDiagnosis(kind, of: RankPlace(NodeRank(1), on: Self.last), at: Fixture.time)
         state = ReplicatedState()
         state.seed(deployment, from: Self.last, Fixture.stamp)
         #expect(wait() == nil)
@@ -205,18 +192,15 @@ import Testing
         facts.leftovers = []
         let wait = wait()
         #expect(
-            wait?.condition == .failed
-                && wait?.reason == .gaveUp(.cannotHeal, lastEnd: cause.reason) && dueIn == nil)
+            wait?.condition == .failed && wait?.reason == .gaveUp(.cannotHeal, lastEnd: cause.reason) && dueIn == nil)
     }
 
-    @Test mutating func `a generation that has been healthy long enough clears the failure count`()
-    {
+    @Test mutating func `a generation that has been healthy long enough clears the failure count`() {
         state.end("decode-0")
         state.launch("decode-0")
         state.load("decode-0")
         state.update(state.record(of: Self.decode).id) { $0.hasPassed = true }
-        for (seconds, failures, due) in [(299, 1, Duration.seconds(1)), (300, 0, nil), (0, 0, nil)]
-        {
+        for (seconds, failures, due) in [(299, 1, Duration.seconds(1)), (300, 0, nil), (0, 0, nil)] {
             seen.instances[state.record(of: Self.decode).id, default: InstanceFacts()].verdict =
                 .serving(steadyFor: .seconds(seconds), tests: .unknown)
             #expect(wait() == nil)

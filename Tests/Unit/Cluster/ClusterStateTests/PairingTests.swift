@@ -15,13 +15,10 @@ import Testing
 
         init(_ version: String) throws {
             self.version = version
-            let profile = try ProfileCatalog.profile(
-                named: "glm-5.1-w4a8-2p1d-48p-in128k-out1k-prefix90-50ms")
+            let profile = try ProfileCatalog.profile(named: "glm-5.1-w4a8-2p1d-48p-in128k-out1k-prefix90-50ms")
             state.seed(
-                Deployment(profile: profile, modelPath: "/m", engine: .sglang),
-                from: NodeID("node-1"), Fixture.stamp)
-            state.replan(
-                try profile.plan(on: Fixture.nodes.prefix(6).map { $0.candidate() }), Fixture.stamp)
+                Deployment(profile: profile, modelPath: "/m", engine: .sglang), from: NodeID("node-1"), Fixture.stamp)
+            state.replan(try profile.plan(on: Fixture.nodes.prefix(6).map { $0.candidate() }), Fixture.stamp)
             restart("prefill-0", "prefill-1", "decode-0")
         }
 
@@ -44,8 +41,7 @@ import Testing
         version: String, isShared: Bool
     ) throws {
         let cluster = try Serving(version)
-        #expect(
-            cluster.state.sharers(ofStoreIn: GroupName("prefill-0")).count == (isShared ? 2 : 0))
+        #expect(cluster.state.sharers(ofStoreIn: GroupName("prefill-0")).count == (isShared ? 2 : 0))
         #expect(cluster.names { $0.storeGeneration != nil }.contains("decode-0") == isShared)
     }
 

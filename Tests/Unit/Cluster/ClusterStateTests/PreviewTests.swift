@@ -36,8 +36,7 @@ import Testing
         var plan = Scheduler.schedule(deployment, on: nodes.map { $0.candidate() })
         plan.revision = state.revision
         state.replan(plan, Fixture.stamp)
-        for group in plan.groups + plan.groups.filter({ $0.role == .decode }).prefix(decodeRestarts)
-        {
+        for group in plan.groups + plan.groups.filter({ $0.role == .decode }).prefix(decodeRestarts) {
             if state.current(of: group.name) != nil { state.take(.restart(group.name, .atOnce)) }
             state.launch(group.name.name, memfabric: memfabric)
             state.load(group.name.name)
@@ -51,8 +50,7 @@ import Testing
             deployment.profile = try ProfileCatalog.profile(named: Self.profiles[words[1]] ?? "")
                 .scaled(to: [.router: 2])
         case "change":
-            for (index, role) in profile.roles.enumerated() where words.contains(role.role.rawValue)
-            {
+            for (index, role) in profile.roles.enumerated() where words.contains(role.role.rawValue) {
                 deployment.profile.roles[index].environment.append(NamedValue("A", "1"))
             }
         case "endpoint": deployment.endpoint = ServiceEndpoint(scalar: words[1])
@@ -105,8 +103,7 @@ import Testing
         #expect(preview.loads == loads && preview.lowest[0].serving == lowest, "\(text(preview))")
     }
 
-    @Test func `decode borrows the nodes of two prefill groups, and gives its own to them`() throws
-    {
+    @Test func `decode borrows the nodes of two prefill groups, and gives its own to them`() throws {
         #expect(
             text(try preview("4P1D", on: 6, "change decode"))
                 == "drain prefill-2, drain prefill-3, load decode-0 on n3+n4, admit decode-0, drain decode-0, "
@@ -114,18 +111,9 @@ import Testing
     }
 
     @Test(arguments: [
-        (
-            "policy", true, "drain router-1, load router-1 on n3, load router on n1, drain router",
-            false
-        ),
-        (
-            "policy", false, "drain router-1, load router-1 on n3, drain router, load router on n1",
-            true
-        ),
-        (
-            "drain n1", true, "admit prefill-0, drain prefill-0, load router on n5, drain router",
-            true
-        ),
+        ("policy", true, "drain router-1, load router-1 on n3, load router on n1, drain router", false),
+        ("policy", false, "drain router-1, load router-1 on n3, drain router, load router on n1", true),
+        ("drain n1", true, "admit prefill-0, drain prefill-0, load router on n5, drain router", true),
     ])
     func `the router with the address is replaced last, and on its node if that can redirect`(
         order: String, canRedirect: Bool, last: String, movesAddress: Bool
@@ -136,8 +124,7 @@ import Testing
     }
 
     @Test func `another endpoint interrupts the service at the old one`() throws {
-        let preview = try preview(
-            "1P1D", on: 6, "endpoint 10.0.0.101:6688", holder: (NodeID("n1"), true))
+        let preview = try preview("1P1D", on: 6, "endpoint 10.0.0.101:6688", holder: (NodeID("n1"), true))
         #expect(preview.interrupts && preview.closedEndpoint?.scalar == "10.0.0.100:6688")
     }
 
@@ -154,9 +141,7 @@ import Testing
         throws
     {
         let preview = try preview("4P1D", on: 6, "change decode", decodeRestarts: 1)
-        #expect(
-            !preview.interrupts && preview.loads == 5 && preview.final[0].serving == 4,
-            "\(text(preview))")
+        #expect(!preview.interrupts && preview.loads == 5 && preview.final[0].serving == 4, "\(text(preview))")
     }
 
     @Test(arguments: [
@@ -174,8 +159,7 @@ import Testing
     ) throws {
         let accepted = try preview(layout, on: nodes, order, strategy, memfabric: memfabric)
         #expect(
-            accepted.loadsWithoutAnswer == 1 && accepted.loads == loads && accepted.servesAtEnd,
-            "\(text(accepted))")
+            accepted.loadsWithoutAnswer == 1 && accepted.loads == loads && accepted.servesAtEnd, "\(text(accepted))")
         guard !strategy.isAtOnce else { return }
         let careful = Strategy(mayBorrow: strategy.mayBorrow, mayInterrupt: false)
         let refused = try preview(layout, on: nodes, order, careful, memfabric: memfabric)

@@ -16,9 +16,7 @@ extension World {
 
     func expect(_ holds: Bool, sourceLocation: SourceLocation = #_sourceLocation) {
         guard !holds || client.complaint != nil else { return }
-        Issue.record(
-            "\(client.complaint ?? "the condition does not hold")\n\(story)",
-            sourceLocation: sourceLocation)
+        Issue.record("\(client.complaint ?? "the condition does not hold")\n\(story)", sourceLocation: sourceLocation)
     }
 
     /// Gives an order that may interrupt the service.
@@ -119,8 +117,7 @@ extension World {
     }
 
     @Test func `a process that ends a little late begins no fallback`() throws {
-        var world = try Layout(shape: "1P1D", nodes: 4, memfabric: "1.1.3", hasFallback: true)
-            .world()
+        var world = try Layout(shape: "1P1D", nodes: 4, memfabric: "1.1.3", hasFallback: true).world()
         let loads = world.loads
         world.inject(.defect(decodeNode, .hungDriver))
         world.run(for: Timing().exitLimit + .seconds(30))

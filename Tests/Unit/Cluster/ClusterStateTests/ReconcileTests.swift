@@ -14,21 +14,19 @@ private let isThorough = getenv("GLM_TEST_NIGHTLY") != nil
 let chosenCase = getenv("GLM_TEST_CASE").map { String(cString: $0) }
 private let careful = Strategy(mayInterrupt: false)
 
-/// All cases take hours. So a run takes one share of them, which GLM_TEST_COMMIT selects. GLM_TEST_SHARES asks for more shares.
+/// All cases take hours. So a run takes one share of them, which GLM_TEST_COMMIT selects. GLM_TEST_SHARES asks for more
+/// shares.
 private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
     if let chosenCase { return name.contains(chosenCase) }
     let commit = getenv("GLM_TEST_COMMIT").map { String(cString: $0) } ?? ""
-    let shares =
-        getenv("GLM_TEST_SHARES").flatMap { UInt64(String(cString: $0)) } ?? (isThorough ? 20 : 1)
+    let shares = getenv("GLM_TEST_SHARES").flatMap { UInt64(String(cString: $0)) } ?? (isThorough ? 20 : 1)
     return ((commit + name).utf8.fnv1a >> 8) % share < shares
 }
 
 @Suite struct ReconcileTests {
     /// - Returns: whether the client is content.
     @discardableResult
-    private func check(
-        _ world: World, _ name: String = "", sourceLocation: SourceLocation = #_sourceLocation
-    ) -> Bool {
+    private func check(_ world: World, _ name: String = "", sourceLocation: SourceLocation = #_sourceLocation) -> Bool {
         guard let complaint = world.client.complaint else { return true }
         let replay =
             name.isEmpty
@@ -41,8 +39,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
     private func serving(
         _ shape: String, nodes: Int, memfabric: String = "1.1.3", hasFallback: Bool = false
     ) throws -> World {
-        try Layout(shape: shape, nodes: nodes, memfabric: memfabric, hasFallback: hasFallback)
-            .world()
+        try Layout(shape: shape, nodes: nodes, memfabric: memfabric, hasFallback: hasFallback).world()
     }
 
     // MARK: - Every fault at every step
@@ -55,9 +52,9 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         for strategy in change == .nothing ? [careful] : [careful, Strategy()] {
             var (world, steps) = (start, [World]())
             if let order = change.order(in: world, strategy) {
-                // An operator accepts an interruption only where the preview shows one. A fault may then make it necessary.
-                let seen = SchedulerInput(
-                    world.state, Observations(members: world.nodes), at: world.stamp.time)
+                // An operator accepts an interruption only where the preview shows one. A fault may then make it
+                // necessary.
+                let seen = SchedulerInput(world.state, Observations(members: world.nodes), at: world.stamp.time)
                 guard !strategy.mayInterrupt || Preview(of: [order], in: seen).interrupts else {
                     continue
                 }
@@ -69,12 +66,10 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
             guard check(world) else { return }
             for (index, step) in steps.enumerated() {
                 for number in Fault.all(on: step.nodes[0].node).indices {
-                    let name =
-                        "\(layout): \(change) \(strategy.mayInterrupt) step \(index) fault \(number)."
+                    let name = "\(layout): \(change) \(strategy.mayInterrupt) step \(index) fault \(number)."
                     // The faults of one step hit different nodes.
                     let node = step.nodes[Int(name.utf8.fnv1a >> 32) % step.nodes.count].node
-                    guard isChosen(name, oneIn: 211)
-                    else { continue }
+                    guard isChosen(name, oneIn: 211) else { continue }
                     var faulty = step
                     faulty.inject(Fault.all(on: node)[number])
                     faulty.run(for: faulty.client.convergenceTime(in: faulty) + .seconds(3700))
@@ -90,21 +85,17 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         var world = try layout.world()
         guard let order = change.order(in: world, Strategy()) else { return }
         let preview = Preview(
-            of: [order],
-            in: SchedulerInput(
-                world.state, Observations(members: world.nodes), at: world.stamp.time))
+            of: [order], in: SchedulerInput(world.state, Observations(members: world.nodes), at: world.stamp.time))
         let loads = world.loads
         world.client.acceptsInterruption = preview.interrupts
         world.give(order)
         world.run(for: .seconds(7200))
         check(world)
-        let hasNodes =
-            world.client.healthyNodes(in: world) >= world.client.wanted?.profile.leastNodes ?? 0
+        let hasNodes = world.client.healthyNodes(in: world) >= world.client.wanted?.profile.leastNodes ?? 0
         #expect(world.loads - loads == preview.loads, "\(world.story)")
         for engine in world.engines.values where engine.role.isEngine && hasNodes {
             #expect(world.client.wanted?.runsTheSame(engine.assignment) ?? false, "\(world.story)")
-            #expect(
-                world.client.drained.isDisjoint(with: engine.assignment.nodes), "\(world.story)")
+            #expect(world.client.drained.isDisjoint(with: engine.assignment.nodes), "\(world.story)")
         }
     }
 
@@ -118,9 +109,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
             least = min(least, $0.client.servingGroups(of: .prefill, in: $0))
         }
         check(world)
-        #expect(
-            least == 3 && world.client.servingGroups(of: .prefill, in: world) == 4, "\(world.story)"
-        )
+        #expect(least == 3 && world.client.servingGroups(of: .prefill, in: world) == 4, "\(world.story)")
     }
 
     // MARK: - Months
@@ -137,9 +126,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
             let node = chance.pick(world.nodes).node
             if chance.chance(0.25) {
                 let isAccepted = chance.chance(0.5)
-                if let order = chance.pick(Change.allCases).order(
-                    in: world, isAccepted ? Strategy() : careful)
-                {
+                if let order = chance.pick(Change.allCases).order(in: world, isAccepted ? Strategy() : careful) {
                     if isAccepted { world.client.acceptsInterruption = true }
                     world.give(order)
                 }
@@ -152,9 +139,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
                     $0.mend(node)
                 }
             }
-            world.run(
-                for: chance.duration(
-                    in: .seconds(10)...(.seconds(chance.chance(0.5) ? 3600 : 2 * 86_400))))
+            world.run(for: chance.duration(in: .seconds(10)...(.seconds(chance.chance(0.5) ? 3600 : 2 * 86_400))))
         }
         // The last defect is mended within three days.
         world.run(for: .seconds(3 * 86_400) + world.client.convergenceTime(in: world))
@@ -170,8 +155,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         world.inject(.storageAway(for: .seconds(seconds)))
         world.run(for: .seconds(seconds + 1200))
         #expect(
-            world.client.isServed
-                && world.state.current(of: Role.prefill.group(0))?.id == prefill?.id,
+            world.client.isServed && world.state.current(of: Role.prefill.group(0))?.id == prefill?.id,
             "\(world.story)")
     }
 
@@ -188,12 +172,9 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         world.inject(.defect(node, .crashes(after: .seconds(40))))
         world.run(for: .seconds(3600))
         #expect(world.client.isServed && world.loads == loads + 2, "\(world.story)")
-        #expect(
-            world.state.taints.map(\.node) == [node]
-                && world.state.taints.map(\.effect) == [.preferNoSchedule])
+        #expect(world.state.taints.map(\.node) == [node] && world.state.taints.map(\.effect) == [.preferNoSchedule])
         world.run(for: FailureSeries.memory)
-        #expect(
-            world.state.taints(of: node, at: world.stamp.time).isEmpty && world.loads == loads + 2)
+        #expect(world.state.taints(of: node, at: world.stamp.time).isEmpty && world.loads == loads + 2)
     }
 
     @Test func `a prefill node that cannot reach decode ends no other group`() throws {
@@ -219,9 +200,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
     // MARK: - Engines that run and serve badly
 
     @Test
-    func `a group that hangs leaves the routers, restarts alone, and passes before it returns`()
-        throws
-    {
+    func `a group that hangs leaves the routers, restarts alone, and passes before it returns`() throws {
         var world = try serving("4P1D", nodes: 6)
         let (loads, name) = (world.loads, Role.prefill.group(2))
         world.inject(.hang(try #require(world.state.current(of: name)).nodes[0]))
@@ -229,23 +208,18 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         #expect(world.client.servingGroups(of: .prefill, in: world) == 3 && world.loads == loads)
         world.run(for: .seconds(3600))
         let kinds = world.state.events.filter { $0.group == name }.suffix(6).map(\.kind)
-        #expect(
-            kinds == [.ejected, .ended, .launched, .ready, .admitted, .settled], "\(world.story)")
+        #expect(kinds == [.ejected, .ended, .launched, .ready, .admitted, .settled], "\(world.story)")
         #expect(world.loads == loads + 1)
     }
 
     @Test func `a group that recovers returns without a load`() throws {
         var world = try serving("4P1D", nodes: 6)
-        let (loads, old) = (
-            world.loads, try #require(world.state.current(of: Role.prefill.group(2)))
-        )
+        let (loads, old) = (world.loads, try #require(world.state.current(of: Role.prefill.group(2))))
         world.inject(.hang(old.nodes[0]))
         world.run(for: .seconds(40))
         world.engines[old.id]?.hang = nil
         world.run(for: .seconds(40))
-        #expect(
-            world.client.servingGroups(of: .prefill, in: world) == 4 && world.loads == loads,
-            "\(world.story)")
+        #expect(world.client.servingGroups(of: .prefill, in: world) == 4 && world.loads == loads, "\(world.story)")
     }
 
     @Test func `the last group of a role is never ejected`() throws {
@@ -254,9 +228,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
             world.inject(.hang(group.nodes[0]))
         }
         world.run(for: .seconds(60))
-        #expect(
-            world.state.isServing && !world.state.events.contains { $0.kind == .ejected },
-            "\(world.story)")
+        #expect(world.state.isServing && !world.state.events.contains { $0.kind == .ejected }, "\(world.story)")
     }
 
     @Test(arguments: [World.Defect.nonsense, .slow, .cutOff])
@@ -279,8 +251,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         world.give(.apply(new, careful))
         world.run(for: .seconds(3600))
         check(world)
-        #expect(
-            world.state.deployment == before && engines.allSatisfy(world.answers), "\(world.story)")
+        #expect(world.state.deployment == before && engines.allSatisfy(world.answers), "\(world.story)")
     }
 
     // MARK: - The steps of a repair
@@ -307,16 +278,12 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
     }
 
     @Test
-    func `if the fallback fails too, the wanted revision is tried again, with a growing pause`()
-        throws
-    {
+    func `if the fallback fails too, the wanted revision is tried again, with a growing pause`() throws {
         var world = try serving("1P1D", nodes: 4, hasFallback: true)
         let loads = world.loads
         world.inject(.storageAway(for: .seconds(86_400)))
         world.run(for: .seconds(86_400))
-        #expect(
-            world.state.revisions.contains { if case .retry = $0.author { true } else { false } },
-            "\(world.story)")
+        #expect(world.state.revisions.contains { if case .retry = $0.author { true } else { false } }, "\(world.story)")
         // Two groups, and a pause of at least half the limit.
         #expect(world.loads - loads < 2 * 86_400 / 300)
         world.run(for: .seconds(1800))
@@ -333,9 +300,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         #expect(world.state.deployment == before && world.loads <= loads + 1, "\(world.story)")
     }
 
-    @Test func `a change without its weights ends no group, and is rolled back if one must restart`()
-        throws
-    {
+    @Test func `a change without its weights ends no group, and is rolled back if one must restart`() throws {
         var world = try serving("1P1D", nodes: 4)
         world.give(try #require(Change.missingWeights.order(in: world, Strategy())))
         world.run(for: .seconds(3600))

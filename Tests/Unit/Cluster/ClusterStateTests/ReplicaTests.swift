@@ -9,12 +9,10 @@ import Supervision
 import Testing
 
 @Suite struct ReplicaTests {
-    @Test func `a replica follows the leader in every table, and its snapshot restores it`() throws
-    {
+    @Test func `a replica follows the leader in every table, and its snapshot restores it`() throws {
         var (state, replica) = (Fixture.planned, Replica())
         func commit(
-            sourceLocation: SourceLocation = #_sourceLocation,
-            _ change: (inout ReplicatedState) -> Void
+            sourceLocation: SourceLocation = #_sourceLocation, _ change: (inout ReplicatedState) -> Void
         ) throws {
             change(&state)
             replica.apply(replica.transaction(to: state))
@@ -32,8 +30,7 @@ import Testing
             try commit { $0.take(.apply(Fixture.deployment("\(round)"))) }
             try commit { $0.take(.cordon(nodes[round].node, .drain)) }
             try commit { $0.take(.members(.remove(nodes[12 + round].node, isForced: false))) }
-            for name in ["router-1", "prefill-2", "router", "prefill-10", "prefill-1", "prefill-0"]
-            {
+            for name in ["router-1", "prefill-2", "router", "prefill-10", "prefill-1", "prefill-0"] {
                 try commit { $0.launch(name) }
                 try commit { $0.load(name) }
                 try commit { $0.end(name) }
@@ -43,8 +40,7 @@ import Testing
         try commit { $0.take(.stop(nil)) }
         #expect(Set(replica.store.rows.keys.map { $0.prefix { $0 != "/" } }).count == 18)
         let restored = Replica(try StateStore(decoding: replica.store.encoded))
-        #expect(
-            restored.state == state && restored.store == replica.store && restored.unusable.isEmpty)
+        #expect(restored.state == state && restored.store == replica.store && restored.unusable.isEmpty)
         #expect(restored.transaction(to: state).writes == [])
     }
 
@@ -83,9 +79,7 @@ import Testing
         replica.apply(replica.transaction(to: Fixture.planned))
         #expect(replica.state == Fixture.planned)
         // The next decision is made without an unusable row, so it deletes the row.
-        #expect(
-            replica.unusable.isEmpty && (replica.store.rows[row.key] == row.value) == (error == nil)
-        )
+        #expect(replica.unusable.isEmpty && (replica.store.rows[row.key] == row.value) == (error == nil))
     }
 
     @Test func `a row that becomes unreadable leaves the state, and its neighbours stay`() {

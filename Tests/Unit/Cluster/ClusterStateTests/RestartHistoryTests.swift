@@ -93,8 +93,7 @@ import Testing
         #expect(tally.ends(by: .byOperator) == 1)
     }
 
-    @Test mutating func `an operator's command during an outage removes it from the repair times`()
-    {
+    @Test mutating func `an operator's command during an outage removes it from the repair times`() {
         let orders: [[Order]] = [
             [.restart(Self.prefill)], [.stop(Self.prefill), .start(Self.prefill)],
             [.stop(nil), .start(nil)],
@@ -141,8 +140,6 @@ import Testing
         }
         #expect(state.restartHistory.records.count == RestartHistory.limit)
         #expect(state.restartHistory.records.first?.ended == Generation(6))
-        #expect(
-            state.restartHistory.tally(of: Self.prefill).ends(by: .failure)
-                == RestartHistory.limit + 5)
+        #expect(state.restartHistory.tally(of: Self.prefill).ends(by: .failure) == RestartHistory.limit + 5)
     }
 }

@@ -81,9 +81,7 @@ import Testing
         state.take(.apply(b, .atOnce))
         #expect(state.strategy.isAtOnce)
         #expect(state.revision == revision)
-        #expect(
-            state.consequence(of: .apply(b, .atOnce)).text
-                == "b: agreed already; nothing changes")
+        #expect(state.consequence(of: .apply(b, .atOnce)).text == "b: agreed already; nothing changes")
         #expect(state.refusal(.apply(b, .atOnce)) == .redundant)
     }
 

@@ -46,9 +46,7 @@ import Testing
         for node in ["node-1", "node-3", "node-4"] {
             state.take(.members(.remove(NodeID(node), isForced: false)))
         }
-        #expect(
-            state.refusal(.members(.remove(NodeID("node-2"), isForced: false))) != nil,
-            "the last stays")
+        #expect(state.refusal(.members(.remove(NodeID("node-2"), isForced: false))) != nil, "the last stays")
     }
 
     @Test func `an order without effect is distinguished from a wrong one`() {

@@ -75,8 +75,7 @@ import Testing
     @Test(arguments: [Int64.min, -1, .max]) func `a wrong clock causes no crash`(clock: Int64) {
         var state = state(after: [(0, lost)])
         let wrong = WallTime(millisecondsSinceEpoch: clock)
-        state.recordService(
-            Service(.notServing, because: .failure), [], since: wrong, Fixture.stamp)
+        state.recordService(Service(.notServing, because: .failure), [], since: wrong, Fixture.stamp)
         #expect(state.service.downtime(by: .failure, at: wrong) == .zero)
     }
 

@@ -26,9 +26,7 @@ import Testing
         expectService(world)
     }
 
-    @Test func `a failed start of the fallback does not roll back a change that has no part in it`()
-        throws
-    {
+    @Test func `a failed start of the fallback does not roll back a change that has no part in it`() throws {
         var world = try Layout(shape: "1P1D", nodes: 4, hasFallback: true).world()
         try give(.lastRole, &world)
         world.inject(.lose(NodeID("n1"), for: .forever))
@@ -116,10 +114,7 @@ import Testing
     @Test(
         arguments: [
             ("1P1D", 6, ["n2": .nonsense, "n5": .nonsense]),
-            (
-                "mixed", 4,
-                ["n1": .crashes(after: .seconds(330)), "n2": .failsLoads(isBlamed: false)]
-            ),
+            ("mixed", 4, ["n1": .crashes(after: .seconds(330)), "n2": .failsLoads(isBlamed: false)]),
             ("2P1D", 6, ["n2": .nonsense, "n4": .crashes(after: .seconds(40))]),
             ("2P1D", 6, ["n1": .cutOff, "n4": .hungDriver]),
             ("2P1D", 6, ["n2": .nonsense, "n4": .otherDriver]),
@@ -127,8 +122,7 @@ import Testing
     func `the healthy nodes are found beside two defective ones`(
         shape: String, nodes: Int, defects: [String: World.Defect]
     ) throws {
-        var world = try Layout(shape: shape, nodes: nodes, memfabric: "1.1.3").world(
-            load: .seconds(1800))
+        var world = try Layout(shape: shape, nodes: nodes, memfabric: "1.1.3").world(load: .seconds(1800))
         for (node, defect) in defects.sorted(by: { $0.key < $1.key }) {
             world.inject(.defect(NodeID(node), defect))
             world.run(for: .seconds(900))
@@ -141,7 +135,6 @@ import Testing
         var world = try Layout(shape: "4P1D", nodes: 6).world()
         world.inject(.defect(NodeID("n2"), .failsLoads(isBlamed: true)))
         world.run(for: FailureSeries.memory * 2)
-        #expect(
-            !world.state.taints(of: NodeID("n2"), at: world.stamp.time).isEmpty, "\(world.story)")
+        #expect(!world.state.taints(of: NodeID("n2"), at: world.stamp.time).isEmpty, "\(world.story)")
     }
 }

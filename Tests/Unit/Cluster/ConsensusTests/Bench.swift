@@ -52,17 +52,14 @@ struct Bench {
     }
 
     @discardableResult
-    mutating func receive(
-        _ kind: RaftMessage.Kind, from sender: NodeID, term: UInt64? = nil
-    ) -> [RaftAction] {
+    mutating func receive(_ kind: RaftMessage.Kind, from sender: NodeID, term: UInt64? = nil) -> [RaftAction] {
         step(.received(RaftMessage(term: term.map(Term.init) ?? raft.term, kind), from: sender))
     }
 
     /// Receives a message whose sender keeps its promises on the given disk.
     @discardableResult
     mutating func answer(
-        _ kind: RaftMessage.Kind, from sender: NodeID, on disk: DiskID, runID: UInt64 = 1,
-        term: Term? = nil
+        _ kind: RaftMessage.Kind, from sender: NodeID, on disk: DiskID, runID: UInt64 = 1, term: Term? = nil
     ) -> [RaftAction] {
         let stamp = DiskStamp(disk: disk, runID: runID)
         let message = RaftMessage(term: term ?? raft.term, kind, stamp: stamp)
@@ -143,9 +140,7 @@ extension RaftMessage {
 }
 
 /// An append message with entries of the given terms after the given index.
-func append(
-    after index: UInt64, of term: UInt64, terms: [UInt64] = [], commit: UInt64 = 0
-) -> RaftMessage.Kind {
+func append(after index: UInt64, of term: UInt64, terms: [UInt64] = [], commit: UInt64 = 0) -> RaftMessage.Kind {
     .append(
         previousIndex: LogIndex(index), previousTerm: Term(term),
         entries: log(terms, after: index), commit: LogIndex(commit))

@@ -47,12 +47,9 @@ import Testing
     @Test func `a node votes once per term, for the first candidate that asks (§5.2)`() {
         var bench = Bench()
         let request = RaftMessage.Kind.voteRequest(lastIndex: .zero, lastTerm: .zero)
+        #expect(bench.receive(request, from: b, term: 1).messages(to: b) == [RaftMessage(1, .voteReply(granted: true))])
         #expect(
-            bench.receive(request, from: b, term: 1).messages(to: b)
-                == [RaftMessage(1, .voteReply(granted: true))])
-        #expect(
-            bench.receive(request, from: c, term: 1).messages(to: c)
-                == [RaftMessage(1, .voteReply(granted: false))])
+            bench.receive(request, from: c, term: 1).messages(to: c) == [RaftMessage(1, .voteReply(granted: false))])
         #expect(
             bench.receive(request, from: b, term: 1).messages(to: b)
                 == [RaftMessage(1, .voteReply(granted: true))], "asked again, the same answer")
@@ -62,15 +59,13 @@ import Testing
         var bench = Bench(restored: disk([], term: 4, votedFor: b))
         let request = RaftMessage.Kind.voteRequest(lastIndex: .zero, lastTerm: .zero)
         #expect(
-            bench.receive(request, from: c, term: 4).messages(to: c)
-                == [RaftMessage(4, .voteReply(granted: false))])
+            bench.receive(request, from: c, term: 4).messages(to: c) == [RaftMessage(4, .voteReply(granted: false))])
     }
 
     @Test func `a node sends its vote only after the vote is on disk (figure 2)`() {
         var bench = Bench()
         bench.flushesAtOnce = false
-        let asked = bench.receive(
-            .voteRequest(lastIndex: .zero, lastTerm: .zero), from: b, term: 3)
+        let asked = bench.receive(.voteRequest(lastIndex: .zero, lastTerm: .zero), from: b, term: 3)
         #expect(asked.sends.isEmpty)
         #expect(bench.disk.hardState == HardState(term: Term(3), votedFor: b))
         #expect(bench.flush().messages(to: b) == [RaftMessage(3, .voteReply(granted: true))])
@@ -94,12 +89,10 @@ import Testing
     ) {
         var bench = Bench(restored: disk(own))
         let preVote = bench.receive(
-            .preVoteRequest(lastIndex: LogIndex(lastIndex), lastTerm: Term(lastTerm)), from: b,
-            term: 7)
+            .preVoteRequest(lastIndex: LogIndex(lastIndex), lastTerm: Term(lastTerm)), from: b, term: 7)
         #expect(preVote.sends.map(\.kind) == [.preVoteReply(granted: granted)])
         let vote = bench.receive(
-            .voteRequest(lastIndex: LogIndex(lastIndex), lastTerm: Term(lastTerm)), from: b,
-            term: 7)
+            .voteRequest(lastIndex: LogIndex(lastIndex), lastTerm: Term(lastTerm)), from: b, term: 7)
         #expect(vote.sends == [RaftMessage(7, .voteReply(granted: granted))])
     }
 
@@ -160,9 +153,7 @@ import Testing
         #expect(!bench.raft.hasQuorum)
     }
 
-    @Test func `a suspected leader is replaced soon, but a false suspicion deposes no leader`()
-        throws
-    {
+    @Test func `a suspected leader is replaced soon, but a false suspicion deposes no leader`() throws {
         var bench = Bench()
         bench.receive(append(after: 0, of: 0), from: b, term: 1)
         bench.step(.leaderSuspected(c))
@@ -187,13 +178,11 @@ import Testing
     @Test func `a learner neither votes nor campaigns`() {
         var bench = Bench(e, voters: [a, b, c], learners: [e])
         #expect(bench.wait(.seconds(10)).sends.isEmpty)
-        let vote = bench.receive(
-            .voteRequest(lastIndex: .zero, lastTerm: .zero), from: a, term: 1)
+        let vote = bench.receive(.voteRequest(lastIndex: .zero, lastTerm: .zero), from: a, term: 1)
         #expect(vote.sends.map(\.kind) == [.voteReply(granted: false)])
         let answer = bench.receive(append(after: 0, of: 0, terms: [1]), from: a, term: 1)
         bench.step(.received(RaftMessage(1, .timeoutNow), from: a))
         #expect(bench.raft.role == .follower)
-        #expect(
-            answer.sends.map(\.kind) == [.appendReply(accepted: true, matched: LogIndex(1))])
+        #expect(answer.sends.map(\.kind) == [.appendReply(accepted: true, matched: LogIndex(1))])
     }
 }

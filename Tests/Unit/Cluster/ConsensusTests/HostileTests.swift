@@ -6,8 +6,7 @@ import Testing
 @testable import Consensus
 
 @Suite struct HostileTests {
-    /// A follower of b in term 2. It has three committed entries of terms 1, 2, 2 and one
-    /// uncommitted entry.
+    /// A follower of b in term 2. It has three committed entries of terms 1, 2, 2 and one uncommitted entry.
     private func follower() -> Bench {
         var bench = Bench()
         bench.receive(append(after: 0, of: 0, terms: [1, 2, 2, 2], commit: 3), from: b, term: 2)
@@ -63,9 +62,7 @@ import Testing
         #expect(bench.raft.term == Term(2))
     }
 
-    private func piece(
-        _ index: UInt64, of total: UInt64, at offset: UInt64, _ bytes: [UInt8]
-    ) -> SnapshotPiece {
+    private func piece(_ index: UInt64, of total: UInt64, at offset: UInt64, _ bytes: [UInt8]) -> SnapshotPiece {
         SnapshotPiece(
             index: LogIndex(index), term: Term(3), participants: nil, stateByteCount: total,
             offset: offset, bytes: bytes)
@@ -112,8 +109,8 @@ import Testing
     static let seeds: ClosedRange<UInt64> = 1...(isNightly ? 60 : 20)
 
     /// The lying peer is a learner, because a lying voter could elect two leaders by voting twice.
-    /// It sometimes speaks in a newer term, which deposes honest leaders. But honest nodes never
-    /// vote twice, and no two of them lead the same term.
+    /// It sometimes speaks in a newer term, which deposes honest leaders. But honest nodes never vote twice, and no two
+    /// of them lead the same term.
     @Test(arguments: [1, 3, 5])
     func `a lying peer stops no node and never causes two leaders in one term`(voters: Int) throws {
         var (lies, rejected, leaders) = (0, 0, 0)
@@ -123,9 +120,7 @@ import Testing
             lies += cluster.lies
             rejected += cluster.rejected
             leaders += cluster.leaders.count
-            #expect(
-                cluster.violations.isEmpty,
-                "\(voters) voters, seed \(seed). Replay: seeds = \(seed)...\(seed)")
+            #expect(cluster.violations.isEmpty, "\(voters) voters, seed \(seed). Replay: seeds = \(seed)...\(seed)")
         }
         #expect(lies > Self.seeds.count * 84)
         #expect(rejected > lies / 10)
@@ -205,8 +200,7 @@ private struct LiedTo {
     }
 
     private mutating func work() {
-        guard let node = nodes.randomElement(using: &generator), let raft = benches[node]?.raft
-        else { return }
+        guard let node = nodes.randomElement(using: &generator), let raft = benches[node]?.raft else { return }
         let input: RaftInput =
             switch Int.random(in: 0..<6, using: &generator) {
             case 0: .compact(upTo: raft.commitIndex, state: [1, 2, 3, 4, 5, 6, 7, 8])
@@ -219,19 +213,15 @@ private struct LiedTo {
     }
 
     private mutating func lie() {
-        guard let node = nodes.randomElement(using: &generator), let raft = benches[node]?.raft
-        else { return }
+        guard let node = nodes.randomElement(using: &generator), let raft = benches[node]?.raft else { return }
         lies += 1
         let overheard = heard.randomElement(using: &generator)
-        let kind =
-            generator.chance(0.4) ? overheard?.kind ?? .timeoutNow : invented(about: raft)
-        let term =
-            generator.chance(0.3) ? overheard?.term ?? raft.term : Term(number(raft.term.value))
+        let kind = generator.chance(0.4) ? overheard?.kind ?? .timeoutNow : invented(about: raft)
+        let term = generator.chance(0.3) ? overheard?.term ?? raft.term : Term(number(raft.term.value))
         deliver(RaftMessage(term: term, kind), from: liar, to: node)
     }
 
-    /// Usually a number close to the true one, because such lies pass the first checks. Sometimes
-    /// any number.
+    /// Usually a number close to the true one, because such lies pass the first checks. Sometimes any number.
     private mutating func number(_ truth: UInt64) -> UInt64 {
         switch Int.random(in: 0..<12, using: &generator) {
         case 0: generator.next()
@@ -261,34 +251,26 @@ private struct LiedTo {
         case 4, 5: return append(after: index, of: term, raft)
         case 6: return .appendReply(accepted: flag, matched: index, round: round)
         case 7:
-            return .installSnapshot(
-                Snapshot(index: index, term: term, state: [9], participants: participants(flag)))
+            return .installSnapshot(Snapshot(index: index, term: term, state: [9], participants: participants(flag)))
         case 8: return .snapshotReply(matched: index)
         case 9: return piece(at: index, of: term, flag)
         default:
-            return flag
-                ? .timeoutNow : .snapshotPieceReply(index: index, receivedByteCount: number(3))
+            return flag ? .timeoutNow : .snapshotPieceReply(index: index, receivedByteCount: number(3))
         }
     }
 
-    private mutating func append(
-        after index: LogIndex, of term: Term, _ raft: Raft
-    ) -> RaftMessage.Kind {
+    private mutating func append(after index: LogIndex, of term: Term, _ raft: Raft) -> RaftMessage.Kind {
         let count = UInt64.random(in: 0...3, using: &generator)
         let entries = (0..<count).map { offset in
             LogEntry(
                 index: LogIndex(number(index.value &+ offset &+ 1)),
                 term: Term(number(term.value)),
-                payload: participants(generator.chance(0.1)).map { .participants($0) }
-                    ?? .command([1]))
+                payload: participants(generator.chance(0.1)).map { .participants($0) } ?? .command([1]))
         }
-        return .append(
-            previousIndex: index, previousTerm: term, entries: entries, commit: self.index(raft))
+        return .append(previousIndex: index, previousTerm: term, entries: entries, commit: self.index(raft))
     }
 
-    private mutating func piece(
-        at index: LogIndex, of term: Term, _ flag: Bool
-    ) -> RaftMessage.Kind {
+    private mutating func piece(at index: LogIndex, of term: Term, _ flag: Bool) -> RaftMessage.Kind {
         .snapshotPiece(
             SnapshotPiece(
                 index: index, term: term, participants: participants(flag),

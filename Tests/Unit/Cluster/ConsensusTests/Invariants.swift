@@ -1,5 +1,5 @@
-// What must hold after every step (figure 3 of the paper). It is checked against the whole history
-// of the cluster, not only against what the nodes still know.
+// What must hold after every step (figure 3 of the paper). It is checked against the whole history of the cluster, not
+// only against what the nodes still know.
 
 import Base
 
@@ -59,13 +59,10 @@ struct Invariants {
     }
 
     /// Election safety and leader completeness.
-    mutating func check(
-        _ host: SimulatedCluster.Host, _ node: NodeID, disks: [NodeID: SimulatedCluster.Host]
-    ) throws {
+    mutating func check(_ host: SimulatedCluster.Host, _ node: NodeID, disks: [NodeID: SimulatedCluster.Host]) throws {
         guard let raft = host.raft, raft.role == .leader, leaders[raft.term] != node else { return }
         if let other = leaders[raft.term] {
-            throw InvariantViolation(
-                description: "\(other) and \(node) both lead term \(raft.term)")
+            throw InvariantViolation(description: "\(other) and \(node) both lead term \(raft.term)")
         }
         leaders[raft.term] = node
         for old in committed where old.inTerm < raft.term {
@@ -76,8 +73,8 @@ struct Invariants {
         }
     }
 
-    /// A node votes once per term on one disk, even across crashes. It sends a promise only after
-    /// the promise is on disk.
+    /// A node votes once per term on one disk, even across crashes. It sends a promise only after the promise is on
+    /// disk.
     mutating func sent(
         _ message: RaftMessage, by node: NodeID, to receiver: NodeID, _ host: SimulatedCluster.Host
     ) throws {
@@ -100,19 +97,16 @@ struct Invariants {
         for candidate: NodeID, by voter: NodeID, in term: Term, _ host: SimulatedCluster.Host
     ) throws {
         let disk = host.disk
-        let other = votes.updateValue(
-            candidate, forKey: Vote(voter: voter, disk: host.diskID, term: term))
+        let other = votes.updateValue(candidate, forKey: Vote(voter: voter, disk: host.diskID, term: term))
         try require(
             other == nil || other == candidate,
             "\(voter) votes for \(other?.name ?? "") and \(candidate) in term \(term)")
-        let isDurable =
-            disk.hardState.term > term
-            || disk.hardState == HardState(term: term, votedFor: candidate)
+        let isDurable = disk.hardState.term > term || disk.hardState == HardState(term: term, votedFor: candidate)
         try require(isDurable, "\(voter)'s vote in term \(term) is not on its disk")
     }
 
-    /// Log matching: the index and term of an entry determine its payload and the term of the entry
-    /// before it. By induction they determine the whole log up to it.
+    /// Log matching: the index and term of an entry determine its payload and the term of the entry before it. By
+    /// induction they determine the whole log up to it.
     mutating func appended(_ entries: [LogEntry], by node: NodeID, _ raft: Raft) throws {
         for entry in entries {
             guard let previousTerm = raft.log.term(at: entry.index.previous) else { continue }
@@ -129,11 +123,9 @@ struct Invariants {
         }
     }
 
-    /// The participants change by one voter at a time, and only after the previous change is
-    /// committed. So the majorities before and after a change always overlap.
-    private func checkChange(
-        to new: Participants, at index: LogIndex, by node: NodeID, _ raft: Raft
-    ) throws {
+    /// The participants change by one voter at a time, and only after the previous change is committed. So the
+    /// majorities before and after a change always overlap.
+    private func checkChange(to new: Participants, at index: LogIndex, by node: NodeID, _ raft: Raft) throws {
         try require(
             raft.log.term(at: raft.commitIndex) == raft.term,
             "\(node) changes participants before it has committed in its own term")
@@ -159,23 +151,19 @@ struct Invariants {
             "\(node) applies entry \(index) out of order")
         if index <= committed.count {
             try require(
-                committed[index - 1].entry == entry,
-                "\(node) applies another entry \(index) than was committed before")
+                committed[index - 1].entry == entry, "\(node) applies another entry \(index) than was committed before")
             return
         }
         let voters = raft.participants.voters
         let holders = voters.count { voter in
             guard let host = disks[voter] else { return false }
-            // This voter lost its disk later. That is allowed while enough other voters keep their
-            // data.
+            // This voter lost its disk later. That is allowed while enough other voters keep their data.
             if !raft.participants.isIntact(voter, host.diskID) { return true }
             let disk = host.disk
             return (disk.snapshot?.index ?? .zero) >= entry.index
                 || disk.entries.contains { $0.index == entry.index && $0.term == entry.term }
         }
-        try require(
-            holders > voters.count / 2,
-            "\(node) commits entry \(index), which only \(holders) disks hold")
+        try require(holders > voters.count / 2, "\(node) commits entry \(index), which only \(holders) disks hold")
         var digest = committed.last?.digest ?? Digest()
         digest.apply(entry)
         committed.append(Committed(entry: entry, inTerm: raft.term, digest: digest))

@@ -12,9 +12,7 @@ import Testing
 
     /// A node that has the log of the cluster up to an entry of term 3, on the disk that its log names.
     /// With nil, a node with a new, empty disk.
-    private func logSummary(
-        of node: NodeID, upTo index: UInt64?, leader: NodeID? = nil
-    ) -> LogSummary {
+    private func logSummary(of node: NodeID, upTo index: UInt64?, leader: NodeID? = nil) -> LogSummary {
         LogSummary(
             cluster: index.map { _ in Self.number }, lastTerm: Term(index == nil ? 0 : 3),
             lastIndex: LogIndex(index ?? 0),
@@ -22,23 +20,18 @@ import Testing
     }
 
     private func rank(
-        _ own: LogSummary, told: [NodeID: LogSummary], after wait: Duration = .zero,
-        isRecorded: Bool = true
+        _ own: LogSummary, told: [NodeID: LogSummary], after wait: Duration = .zero, isRecorded: Bool = true
     ) throws -> LogRank {
         let participants = try #require(
             Participants(
-                voters: [a, b, c, d], disks: isRecorded ? Self.disks : nil,
-                cluster: isRecorded ? Self.number : nil))
+                voters: [a, b, c, d], disks: isRecorded ? Self.disks : nil, cluster: isRecorded ? Self.number : nil))
         var survey = LogSurvey()
         for (node, logSummary) in told { survey.received(logSummary, from: node) }
         _ = survey.rank(own, of: a, among: participants, others: [b, c, d], at: Self.start)
-        return survey.rank(
-            own, of: a, among: participants, others: [b, c, d], at: Self.start + wait)
+        return survey.rank(own, of: a, among: participants, others: [b, c, d], at: Self.start + wait)
     }
 
-    @Test func `the only node with a log continues the cluster after the others have reported`()
-        throws
-    {
+    @Test func `the only node with a log continues the cluster after the others have reported`() throws {
         let own = logSummary(of: a, upTo: 20)
         let others = [b, c, d].map { ($0, logSummary(of: $0, upTo: nil)) }
         var told = Dictionary(uniqueKeysWithValues: others)
@@ -90,9 +83,7 @@ import Testing
 }
 
 @Suite struct OtherClusterTests {
-    private func logSummary(
-        _ number: UInt64?, voters: Int = 5, upTo index: UInt64 = 20, isLed: Bool
-    ) -> LogSummary {
+    private func logSummary(_ number: UInt64?, voters: Int = 5, upTo index: UInt64 = 20, isLed: Bool) -> LogSummary {
         LogSummary(
             cluster: number.map { ClusterNumber($0) }, lastTerm: Term(3),
             lastIndex: LogIndex(index),
@@ -109,8 +100,7 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `if two clusters both have a leader or both have none, exactly one continues`(isLed: Bool)
-    {
+    func `if two clusters both have a leader or both have none, exactly one continues`(isLed: Bool) {
         let others = [
             logSummary(2, upTo: 21, isLed: isLed), logSummary(2, upTo: 19, isLed: isLed),
             logSummary(2, voters: 3, isLed: isLed), logSummary(2, isLed: isLed),
@@ -127,12 +117,9 @@ import Testing
     /// One of four voters. Its log records the disks of all four, but only its own disk is left.
     private func survivor() throws -> Bench {
         let disks = [a: DiskID(1), b: DiskID(2), c: DiskID(3), d: DiskID(4)]
-        let participants = try #require(
-            Participants(voters: [a, b, c, d], disks: disks, cluster: ClusterNumber(7)))
-        let entry = LogEntry(
-            index: LogIndex(1), term: Term(3), payload: .participants(participants))
-        let disk = DurableState(
-            hardState: HardState(term: Term(3), votedFor: a), snapshot: nil, entries: [entry])
+        let participants = try #require(Participants(voters: [a, b, c, d], disks: disks, cluster: ClusterNumber(7)))
+        let entry = LogEntry(index: LogIndex(1), term: Term(3), payload: .participants(participants))
+        let disk = DurableState(hardState: HardState(term: Term(3), votedFor: a), snapshot: nil, entries: [entry])
         return Bench(voters: [a, b, c, d], restored: disk, disk: DiskID(1))
     }
 
@@ -142,9 +129,7 @@ import Testing
     }
 
     @Test(arguments: [LogRank.longest, .undecided])
-    func `if only one voter has a log, it is elected only if its log is the longest`(
-        rank: LogRank
-    ) throws {
+    func `if only one voter has a log, it is elected only if its log is the longest`(rank: LogRank) throws {
         var bench = try survivor()
         bench.raft.logRank = rank
         bench.wait(.seconds(2))

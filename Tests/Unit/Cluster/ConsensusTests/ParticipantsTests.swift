@@ -1,5 +1,4 @@
-// One test for each claim of the thesis about membership changes (chapter 4), and one for each
-// well-known mistake.
+// One test for each claim of the thesis about membership changes (chapter 4), and one for each well-known mistake.
 
 import Base
 import Testing
@@ -12,9 +11,7 @@ import Testing
     }
 
     /// A leader of term 1. All voters have its first entry, and it is committed.
-    private func leader(
-        voters: [NodeID] = [a, b, c], learners: [NodeID] = []
-    ) -> Bench {
+    private func leader(voters: [NodeID] = [a, b, c], learners: [NodeID] = []) -> Bench {
         var bench = Bench(voters: voters, learners: learners)
         bench.elect()
         for peer in voters + learners where peer != a {
@@ -91,17 +88,13 @@ import Testing
     func `a learner votes for a candidate with a longer log, because it may have been promoted`() {
         // a promoted b alone and crashed before b learned of it. Only b's vote lets a lead again.
         var bench = Bench(b, voters: [a], learners: [b], restored: disk([1], term: 1))
-        let same = bench.receive(
-            .voteRequest(lastIndex: LogIndex(1), lastTerm: Term(1)), from: a, term: 2)
+        let same = bench.receive(.voteRequest(lastIndex: LogIndex(1), lastTerm: Term(1)), from: a, term: 2)
         #expect(same.sends.map(\.kind) == [.voteReply(granted: false)], "nothing can have changed")
-        let longer = bench.receive(
-            .voteRequest(lastIndex: LogIndex(2), lastTerm: Term(1)), from: a, term: 3)
+        let longer = bench.receive(.voteRequest(lastIndex: LogIndex(2), lastTerm: Term(1)), from: a, term: 3)
         #expect(longer.sends.map(\.kind) == [.voteReply(granted: true)])
     }
 
-    @Test func `if a membership change is cut from the log, the previous participants apply`()
-        throws
-    {
+    @Test func `if a membership change is cut from the log, the previous participants apply`() throws {
         var bench = Bench()
         let first = try participants([a, b, c], learners: [d])
         let second = try participants([a, b, c, d])
@@ -187,8 +180,7 @@ import Testing
     }
 
     @Test func `a learner is promoted only if it has caught up and still answers`() {
-        var bench = Bench(
-            learners: [d], configuration: RaftConfiguration(promotionLagLimit: 2))
+        var bench = Bench(learners: [d], configuration: RaftConfiguration(promotionLagLimit: 2))
         bench.elect()
         for number in 1...5 as ClosedRange<UInt64> { bench.step(.propose([1], ProposalID(number))) }
         for peer in [b, c] { bench.receive(Self.accepted(6), from: peer) }
@@ -223,13 +215,11 @@ import Testing
         var bench = leader()
         bench.step(.change(.remove(a), ProposalID(1)))
         #expect(bench.raft.role == .leader)
-        #expect(
-            bench.receive(Self.accepted(2), from: b).committed.isEmpty, "b alone is no majority")
+        #expect(bench.receive(Self.accepted(2), from: b).committed.isEmpty, "b alone is no majority")
         let agreed = bench.receive(Self.accepted(2), from: c)
         #expect(agreed.committed == [2])
         #expect(bench.raft.role == .follower)
-        #expect(
-            agreed.messages(to: b).last?.kind == .timeoutNow, "a successor campaigns at once")
+        #expect(agreed.messages(to: b).last?.kind == .timeoutNow, "a successor campaigns at once")
         #expect(bench.wait(.seconds(20)).sends.isEmpty, "it asks for no votes")
     }
 
@@ -240,8 +230,7 @@ import Testing
         ]
         var bench = Bench(
             voters: [a, b],
-            restored: DurableState(
-                hardState: HardState(term: Term(1), votedFor: a), snapshot: nil, entries: entries))
+            restored: DurableState(hardState: HardState(term: Term(1), votedFor: a), snapshot: nil, entries: entries))
         bench.wait(.seconds(2))
         #expect(bench.raft.role == .preCandidate)
         bench.receive(.preVoteReply(granted: true), from: b, term: 2)

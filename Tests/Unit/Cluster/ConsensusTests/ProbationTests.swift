@@ -1,6 +1,5 @@
-// Voters that return with an empty disk, or with less data than they had confirmed. When do their
-// votes and copies count? There is a test for each mistake that would let the cluster rely on lost
-// data.
+// Voters that return with an empty disk, or with less data than they had confirmed. When do their votes and copies
+// count? There is a test for each mistake that would let the cluster rely on lost data.
 
 import Base
 import Testing
@@ -19,32 +18,22 @@ import Testing
     }
 
     /// `a`'s log: an entry of term 1, and participants with the recorded disks of some voters.
-    private func restored(
-        _ voters: [NodeID], intact: [NodeID], vote: UInt64 = 1
-    ) throws -> DurableState {
+    private func restored(_ voters: [NodeID], intact: [NodeID], vote: UInt64 = 1) throws -> DurableState {
         let disks = intact.map { ($0, Self.disk(of: $0)) }
-        let participants = try #require(
-            Participants(voters: voters, disks: Dictionary(uniqueKeysWithValues: disks)))
+        let participants = try #require(Participants(voters: voters, disks: Dictionary(uniqueKeysWithValues: disks)))
         let entries = [
             LogEntry(index: LogIndex(1), term: Term(1), payload: .leadership),
             LogEntry(index: LogIndex(2), term: Term(1), payload: .participants(participants)),
         ]
-        return DurableState(
-            hardState: HardState(term: Term(vote), votedFor: nil), snapshot: nil, entries: entries)
+        return DurableState(hardState: HardState(term: Term(vote), votedFor: nil), snapshot: nil, entries: entries)
     }
 
-    private func bench(
-        _ voters: [NodeID], intact: [NodeID]? = nil, disk: DiskID? = nil
-    ) throws -> Bench {
-        Bench(
-            voters: voters,
-            restored: try restored(voters, intact: intact ?? voters),
-            disk: disk ?? Self.disk(of: a))
+    private func bench(_ voters: [NodeID], intact: [NodeID]? = nil, disk: DiskID? = nil) throws -> Bench {
+        Bench(voters: voters, restored: try restored(voters, intact: intact ?? voters), disk: disk ?? Self.disk(of: a))
     }
 
     /// Makes the node campaign and receive the given votes. Each vote comes from the given disk.
-    private func elect(_ bench: inout Bench, by voters: [NodeID], on disks: [NodeID: DiskID] = [:])
-    {
+    private func elect(_ bench: inout Bench, by voters: [NodeID], on disks: [NodeID: DiskID] = [:]) {
         while bench.raft.role == .follower { bench.wait(.milliseconds(100)) }
         for voter in voters where bench.raft.role == .preCandidate {
             bench.answer(
@@ -52,8 +41,7 @@ import Testing
                 on: disks[voter] ?? Self.disk(of: voter), term: bench.raft.term.next)
         }
         for voter in voters where bench.raft.role == .candidate {
-            bench.answer(
-                .voteReply(granted: true), from: voter, on: disks[voter] ?? Self.disk(of: voter))
+            bench.answer(.voteReply(granted: true), from: voter, on: disks[voter] ?? Self.disk(of: voter))
         }
     }
 
@@ -70,21 +58,16 @@ import Testing
     // MARK: - Counting
 
     @Test(arguments: [[a, b, c], [a, b, c, d, e]])
-    func `with an odd number of voters, a vote from a replaced disk does not count`(
-        voters: [NodeID]
-    ) throws {
+    func `with an odd number of voters, a vote from a replaced disk does not count`(voters: [NodeID]) throws {
         var bench = try bench(voters)
         let majority = Array(voters.dropFirst().prefix(voters.count / 2))
         elect(&bench, by: majority, on: [b: Self.other])
         #expect(bench.raft.role == .preCandidate, "not even a pre-vote counts")
         let last = try #require(voters.last)
-        bench.answer(
-            .preVoteReply(granted: true), from: last, on: Self.disk(of: last), term: Term(2))
+        bench.answer(.preVoteReply(granted: true), from: last, on: Self.disk(of: last), term: Term(2))
         #expect(bench.raft.role == .candidate)
         for voter in majority {
-            bench.answer(
-                .voteReply(granted: true), from: voter,
-                on: voter == b ? Self.other : Self.disk(of: voter))
+            bench.answer(.voteReply(granted: true), from: voter, on: voter == b ? Self.other : Self.disk(of: voter))
         }
         #expect(bench.raft.role == .candidate)
         bench.answer(.voteReply(granted: true), from: last, on: Self.disk(of: last))
@@ -92,16 +75,13 @@ import Testing
     }
 
     @Test(arguments: [[a, b], [a, b, c, d]])
-    func `with an even number of voters, half of the old disks and one new disk suffice`(
-        voters: [NodeID]
-    ) throws {
+    func `with an even number of voters, half of the old disks and one new disk suffice`(voters: [NodeID]) throws {
         var bench = try bench(voters)
         let majority = Array(voters.dropFirst().prefix(voters.count / 2))
         elect(&bench, by: majority, on: [b: Self.other])
         #expect(bench.raft.role == .leader)
         for voter in majority {
-            bench.answer(
-                Self.accepted(3), from: voter, on: voter == b ? Self.other : Self.disk(of: voter))
+            bench.answer(Self.accepted(3), from: voter, on: voter == b ? Self.other : Self.disk(of: voter))
         }
         #expect(bench.raft.commitIndex == LogIndex(3))
     }
@@ -111,8 +91,7 @@ import Testing
         voters: [NodeID], isElected: Bool
     ) throws {
         var bench = try bench(voters)
-        elect(
-            &bench, by: voters.filter { $0 != a }, on: [b: Self.other, c: Self.other])
+        elect(&bench, by: voters.filter { $0 != a }, on: [b: Self.other, c: Self.other])
         #expect((bench.raft.role == .leader) == isElected)
     }
 
@@ -134,8 +113,7 @@ import Testing
     @Test func `a voter with a replaced disk cannot confirm a read`() throws {
         var bench = try leader([a, b, c])
         bench.step(.read(ReadID(1)))
-        let reply = RaftMessage.Kind.appendReply(
-            accepted: true, matched: LogIndex(3), round: ReadRound(1))
+        let reply = RaftMessage.Kind.appendReply(accepted: true, matched: LogIndex(3), round: ReadRound(1))
         let first = bench.answer(reply, from: b, on: Self.other)
         #expect(!first.contains(.readable(ReadID(1))))
         #expect(bench.answer(reply, from: c, on: Self.disk(of: c)).contains(.readable(ReadID(1))))
@@ -144,8 +122,7 @@ import Testing
     @Test func `if a disk is replaced, what the old disk had confirmed no longer counts`() throws {
         var bench = try leader([a, b])
         bench.step(.propose([1], ProposalID(1)))
-        bench.answer(
-            .appendReply(accepted: false, matched: .zero), from: b, on: Self.other)
+        bench.answer(.appendReply(accepted: false, matched: .zero), from: b, on: Self.other)
         #expect(bench.raft.progress[b]?.match == .zero)
         #expect(bench.raft.commitIndex == LogIndex(3))
         bench.answer(Self.accepted(4), from: b, on: Self.other)
@@ -178,12 +155,9 @@ import Testing
         #expect(bench.raft.participants.disks == nil)
     }
 
-    @Test func `a new disk is trusted only after it has the record that the old one is lost`()
-        throws
-    {
+    @Test func `a new disk is trusted only after it has the record that the old one is lost`() throws {
         var bench = try leader([a, b, c])
-        bench.answer(
-            .appendReply(accepted: false, matched: .zero), from: b, on: Self.other)
+        bench.answer(.appendReply(accepted: false, matched: .zero), from: b, on: Self.other)
         let distrusts = bench.wait(.milliseconds(200))
         #expect(distrusts.contains(.disk(b, .replaced)))
         #expect(bench.raft.participants.disks?[b] == nil)
@@ -234,12 +208,9 @@ import Testing
 
     // MARK: - Older copies
 
-    @Test func `a log shorter than what its disk had confirmed is treated as an older copy`() throws
-    {
+    @Test func `a log shorter than what its disk had confirmed is treated as an older copy`() throws {
         var bench = try leader([a, b, c])
-        bench.answer(
-            .appendReply(accepted: false, matched: LogIndex(2)), from: b, on: Self.disk(of: b),
-            runID: 2)
+        bench.answer(.appendReply(accepted: false, matched: LogIndex(2)), from: b, on: Self.disk(of: b), runID: 2)
         bench.step(.propose([1], ProposalID(1)))
         bench.answer(Self.accepted(4), from: b, on: Self.disk(of: b), runID: 2)
         #expect(bench.raft.commitIndex == LogIndex(3), "it does not count")
@@ -253,9 +224,7 @@ import Testing
     @Test func `a restarted voter that still has all confirmed entries stays trusted`() throws {
         var bench = try leader([a, b, c])
         bench.answer(Self.accepted(3), from: b, on: Self.disk(of: b), runID: 2)
-        bench.answer(
-            .appendReply(accepted: false, matched: LogIndex(2)), from: b, on: Self.disk(of: b),
-            runID: 2)
+        bench.answer(.appendReply(accepted: false, matched: LogIndex(2)), from: b, on: Self.disk(of: b), runID: 2)
         bench.wait(.milliseconds(200))
         #expect(bench.raft.onProbation.isEmpty, "a late refusal of the same life says nothing")
     }
@@ -264,17 +233,13 @@ import Testing
 
     /// The voter confirms everything that the leader sent.
     @discardableResult
-    private func confirm(
-        _ bench: inout Bench, from voter: NodeID, on disk: DiskID? = nil
-    ) -> [RaftAction] {
+    private func confirm(_ bench: inout Bench, from voter: NodeID, on disk: DiskID? = nil) -> [RaftAction] {
         bench.answer(
             .appendReply(accepted: true, matched: LogIndex(3), round: bench.raft.reads.round),
             from: voter, on: disk ?? Self.disk(of: voter))
     }
 
-    @Test func `a voter is demoted only after a majority without it has confirmed its disks`()
-        throws
-    {
+    @Test func `a voter is demoted only after a majority without it has confirmed its disks`() throws {
         let voters = [a, b, c, d, e]
         for isLost in [false, true] {
             var bench = try leader(voters)
@@ -340,9 +305,7 @@ import Testing
         for _ in 0..<60 {
             bench.wait(.milliseconds(200))
             for voter in [b, c] {
-                bench.answer(
-                    Self.accepted(bench.raft.lastIndex.value), from: voter, on: Self.disk(of: voter)
-                )
+                bench.answer(Self.accepted(bench.raft.lastIndex.value), from: voter, on: Self.disk(of: voter))
             }
         }
         #expect(bench.raft.onProbation.isEmpty)
@@ -358,9 +321,7 @@ import Testing
         #expect(refusals == [.noMajorityAfterwards(answering: 1, need: 2)])
     }
 
-    @Test func `a learner is not promoted if too few voters with trusted disks would remain`()
-        throws
-    {
+    @Test func `a learner is not promoted if too few voters with trusted disks would remain`() throws {
         var bench = try leader([a, b])
         bench.step(.change(.addLearner(c), ProposalID(1)))
         bench.answer(Self.accepted(4), from: b, on: Self.disk(of: b))

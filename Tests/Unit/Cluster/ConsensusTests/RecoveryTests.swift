@@ -18,9 +18,7 @@ import Testing
 
     @Test func `a recovered node keeps its state after another crash, also with a snapshot`() {
         var bench = Bench()
-        bench.receive(
-            .installSnapshot(Snapshot(index: LogIndex(3), term: Term(2), state: [1])), from: b,
-            term: 2)
+        bench.receive(.installSnapshot(Snapshot(index: LogIndex(3), term: Term(2), state: [1])), from: b, term: 2)
         bench = Bench(restored: bench.disk.recovered(asOnlyVoter: a, on: nil, of: ClusterNumber(1)))
         bench.wait(.seconds(1))
         #expect(bench.raft.commitIndex == LogIndex(5))
@@ -31,8 +29,7 @@ import Testing
     }
 
     @Test func `after a recovery, an old voter that returns is neither followed nor elected`() {
-        var bench = Bench(
-            restored: disk([1], term: 5).recovered(asOnlyVoter: a, on: nil, of: ClusterNumber(1)))
+        var bench = Bench(restored: disk([1], term: 5).recovered(asOnlyVoter: a, on: nil, of: ClusterNumber(1)))
         bench.wait(.seconds(1))
         let old = bench.receive(append(after: 1, of: 1, terms: [7]), from: b, term: 7)
         #expect(old.sends.map(\.kind) == [.appendReply(accepted: false, matched: .zero)])
@@ -50,8 +47,7 @@ import Testing
     ) throws -> ParticipantsChange? {
         let participants = try #require(Participants(voters: voters, learners: learners))
         return VoterPolicy(voterLimit: limit).nextChange(
-            of: participants, configured: configured ?? nodes,
-            healthy: Set(nodes).subtracting(gone), leader: leader)
+            of: participants, configured: configured ?? nodes, healthy: Set(nodes).subtracting(gone), leader: leader)
     }
 
     @Test func `five of seven nodes are voters, in the order of the operator's file`() throws {
@@ -66,25 +62,19 @@ import Testing
         let (five, learners) = (Array(nodes[..<5]), Array(nodes[5...]))
         #expect(try next(five, learners, gone: [nodes[2]]) == .demote(nodes[2]))
         let without = five.filter { $0 != nodes[2] }
-        #expect(
-            try next(without, learners + [nodes[2]], gone: [nodes[2]]) == .promote(nodes[5]))
+        #expect(try next(without, learners + [nodes[2]], gone: [nodes[2]]) == .promote(nodes[5]))
         #expect(try next(five, learners, gone: [nodes[2]] + learners) == nil)
         let replaced = without + [nodes[5]]
-        #expect(
-            try next(replaced, [nodes[2], nodes[6]]) == nil, "coming back takes no place away")
+        #expect(try next(replaced, [nodes[2], nodes[6]]) == nil, "coming back takes no place away")
     }
 
     @Test func `one of four voters that is gone loses its vote without a replacement`() throws {
-        #expect(
-            try next(Array(nodes[..<4]), Array(nodes[4...]), gone: Array(nodes[3...]))
-                == .demote(nodes[3]))
+        #expect(try next(Array(nodes[..<4]), Array(nodes[4...]), gone: Array(nodes[3...])) == .demote(nodes[3]))
     }
 
     @Test func `a node missing from the operator's file is removed, the leader last`() throws {
         let configured = Array(nodes[2..<6])
-        #expect(
-            try next([nodes[0], nodes[1], nodes[2]], [], configured: configured)
-                == .addLearner(nodes[3]))
+        #expect(try next([nodes[0], nodes[1], nodes[2]], [], configured: configured) == .addLearner(nodes[3]))
         let learners = Array(nodes[3..<6])
         let before = [nodes[0], nodes[1], nodes[2]]
         #expect(try next(before, learners, configured: configured) == .promote(nodes[3]))
@@ -92,18 +82,12 @@ import Testing
             try next(before + [nodes[3], nodes[4]], [nodes[5]], configured: configured)
                 == .remove(nodes[1]), "n1 leads")
         #expect(try next([nodes[0]], [], configured: [nodes[1]]) == .addLearner(nodes[1]))
-        #expect(
-            try next([nodes[0]], [nodes[1]], configured: [nodes[1]], limit: 1) == .promote(nodes[1])
-        )
-        #expect(
-            try next([nodes[0], nodes[1]], [], configured: [nodes[1]], limit: 1)
-                == .remove(nodes[0]))
+        #expect(try next([nodes[0]], [nodes[1]], configured: [nodes[1]], limit: 1) == .promote(nodes[1]))
+        #expect(try next([nodes[0], nodes[1]], [], configured: [nodes[1]], limit: 1) == .remove(nodes[0]))
     }
 
     @Test(arguments: UInt64(1)...200)
-    func `the voter policy ends after a few valid changes, whatever the participants are`(
-        seed: UInt64
-    ) throws {
+    func `the voter policy ends after a few valid changes, whatever the participants are`(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         func some(_ chance: Double) -> [NodeID] { nodes.filter { _ in generator.chance(chance) } }
         let (configured, healthy) = (some(0.7).shuffled(using: &generator), Set(some(0.8)))
@@ -113,8 +97,7 @@ import Testing
         else { return }
         let policy = VoterPolicy(voterLimit: Int.random(in: 1...5, using: &generator))
         var steps = 0
-        while let change = policy.nextChange(
-            of: participants, configured: configured, healthy: healthy, leader: leader)
+        while let change = policy.nextChange(of: participants, configured: configured, healthy: healthy, leader: leader)
         {
             participants = try participants.after(change).get()
             steps += 1

@@ -78,8 +78,7 @@ import Testing
     }
 
     @Test(arguments: [
-        // A log that is too short answers with its end. A conflicting log skips the whole
-        // conflicting term.
+        // A log that is too short answers with its end. A conflicting log skips the whole conflicting term.
         ([1, 1], 5, 4, 2), ([1, 1, 2, 2, 2], 5, 4, 2), ([1, 1, 1, 1, 1], 5, 4, 0), ([], 3, 1, 0),
     ])
     func `a refused append tells the leader which index to try next (§5.3)`(
@@ -90,8 +89,7 @@ import Testing
         #expect(answer.sends.map(\.kind) == [Self.refused(hint)])
     }
 
-    @Test func `after a refused append, the leader never goes back below the matched index (§5.3)`()
-    {
+    @Test func `after a refused append, the leader never goes back below the matched index (§5.3)`() {
         var bench = Bench(restored: disk([1, 1, 1, 1, 1, 1], term: 1))
         bench.elect()
         let first = bench.receive(Self.refused(4), from: b)
@@ -133,9 +131,7 @@ import Testing
     func `an append that no correct leader could send is dropped`(entries: [LogEntry]) {
         var bench = Bench()
         let answer = bench.receive(
-            .append(
-                previousIndex: .zero, previousTerm: .zero, entries: entries, commit: .zero),
-            from: b, term: 2)
+            .append(previousIndex: .zero, previousTerm: .zero, entries: entries, commit: .zero), from: b, term: 2)
         #expect(answer == [.rejected(.inconsistent, from: b)])
         #expect(bench.raft.lastIndex == .zero)
     }
@@ -183,9 +179,7 @@ import Testing
 
     @Test func `a leader refuses proposals above its limit, and a follower names the leader`() {
         var bench = Bench(configuration: RaftConfiguration(uncommittedEntriesLimit: 2))
-        #expect(
-            bench.step(.propose([1], ProposalID(1)))
-                == [.refused(ProposalID(1), .notLeader(nil))])
+        #expect(bench.step(.propose([1], ProposalID(1))) == [.refused(ProposalID(1), .notLeader(nil))])
         bench.elect()
         bench.step(.propose([1], ProposalID(2)))
         #expect(bench.step(.propose([1], ProposalID(3))).refusals == [.tooMuchUncommitted])

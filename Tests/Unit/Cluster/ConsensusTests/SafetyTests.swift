@@ -17,9 +17,7 @@ import Testing
     static let patient = RaftConfiguration(tailEntriesLimit: 0)
 
     @Test(arguments: [3, 4, 5, 6])
-    func `no fault breaks an invariant, and the cluster converges after the faults end`(
-        voters: Int
-    ) throws {
+    func `no fault breaks an invariant, and the cluster converges after the faults end`(voters: Int) throws {
         var (leaders, restored, committed) = (0, 0, 0)
         for seed in Self.seedsPerSize {
             var cluster = SimulatedCluster(
@@ -30,16 +28,13 @@ import Testing
                 try disturb(&cluster, faults)
                 try converge(&cluster)
             } catch {
-                Issue.record(
-                    "\(voters) voters, seed \(seed): \(error). Replay: seedsPerSize = \(seed)...\(seed)"
-                )
+                Issue.record("\(voters) voters, seed \(seed): \(error). Replay: seedsPerSize = \(seed)...\(seed)")
             }
             leaders += cluster.invariants.leaders.count
             restored += cluster.invariants.restoredCount
             committed += cluster.invariants.committed.count
         }
-        // The test means something only if the faults had an effect and the clusters still made
-        // progress.
+        // The test means something only if the faults had an effect and the clusters still made progress.
         let runs = Self.seedsPerSize.count
         #expect(leaders > runs * 2)
         #expect(restored > runs)
@@ -60,9 +55,7 @@ import Testing
                 try disturb(&cluster, faults)
                 try converge(&cluster)
             } catch {
-                Issue.record(
-                    "\(voters) voters, seed \(seed): \(error). Replay: seedsPerSize = \(seed)...\(seed)"
-                )
+                Issue.record("\(voters) voters, seed \(seed): \(error). Replay: seedsPerSize = \(seed)...\(seed)")
             }
             changes += cluster.changes
             transfers += cluster.transfers
@@ -106,8 +99,7 @@ import Testing
         cluster.begin(faults)
         for event in [SimulatedCluster.Event.propose, .read] {
             for _ in 0..<120 {
-                cluster.schedule(
-                    event, after: cluster.generator.duration(in: .zero...(.seconds(6))))
+                cluster.schedule(event, after: cluster.generator.duration(in: .zero...(.seconds(6))))
             }
         }
         try cluster.run(for: .seconds(6))
@@ -119,8 +111,7 @@ import Testing
         cluster.calm()
         let elected = try cluster.run(for: .seconds(8)) { $0.leader != nil && $0.agreesOnLeader }
         guard elected != nil else {
-            throw InvariantViolation(
-                description: "no leader 8 s after the faults ended: \(cluster.states)")
+            throw InvariantViolation(description: "no leader 8 s after the faults ended: \(cluster.states)")
         }
         cluster.schedule(.propose, after: .milliseconds(1500))
         let agreed = try cluster.run(for: .seconds(5)) { cluster in
@@ -131,8 +122,7 @@ import Testing
         }
         try cluster.invariants.checkApplied(cluster.hosts)
         guard agreed != nil else {
-            throw InvariantViolation(
-                description: "no agreement 5 s after a leader was elected: \(cluster.states)")
+            throw InvariantViolation(description: "no agreement 5 s after a leader was elected: \(cluster.states)")
         }
     }
 
@@ -153,11 +143,7 @@ import Testing
     }
 
     @Test(arguments: [1, 2, 3] as [UInt64])
-    func `with disks that take 400 ms per write the leader stays and all proposals are committed`(
-        seed: UInt64
-    )
-        throws
-    {
+    func `with disks that take 400 ms per write the leader stays and all proposals are committed`(seed: UInt64) throws {
         var cluster = SimulatedCluster(voters: 3, seed: seed)
         let elected = try cluster.run(for: .seconds(10)) { $0.leader != nil && $0.agreesOnLeader }
         try #require(elected != nil)
@@ -177,8 +163,7 @@ import Testing
         try disturb(&first, faults)
         try disturb(&second, Faults.random(using: &second.generator))
         #expect(first.delivered == second.delivered)
-        #expect(
-            first.invariants.committed.map(\.digest) == second.invariants.committed.map(\.digest))
+        #expect(first.invariants.committed.map(\.digest) == second.invariants.committed.map(\.digest))
         #expect(first.delivered > 100)
     }
 }

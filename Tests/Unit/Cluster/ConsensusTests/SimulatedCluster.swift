@@ -1,6 +1,6 @@
-// A whole cluster in one value: Raft machines, a network that loses, delays, reorders and repeats
-// messages, and disks that lose unflushed data in a crash. One seed determines everything, so a
-// failure can be replayed: `SimulatedCluster(voters: 4, seed: 17).run(faults)`.
+// A whole cluster in one value: Raft machines, a network that loses, delays, reorders and repeats messages, and disks
+// that lose unflushed data in a crash. One seed determines everything, so a failure can be replayed:
+// `SimulatedCluster(voters: 4, seed: 17).run(faults)`.
 
 import Base
 
@@ -115,8 +115,7 @@ struct SimulatedCluster {
 
     /// The leader of the newest term, if one is running.
     var leader: NodeID? {
-        running.filter { raft($0)?.role == .leader }
-            .max { (raft($0)?.term ?? .zero) < (raft($1)?.term ?? .zero) }
+        running.filter { raft($0)?.role == .leader }.max { (raft($0)?.term ?? .zero) < (raft($1)?.term ?? .zero) }
     }
 
     // MARK: Time
@@ -244,15 +243,13 @@ struct SimulatedCluster {
             let victim = generator.chance(0.5) ? leader : nil
             if let node = victim ?? running.randomElement(using: &generator) {
                 crash(node)
-                schedule(
-                    .restart(node), after: generator.duration(in: .zero...(.milliseconds(2500))))
+                schedule(.restart(node), after: generator.duration(in: .zero...(.milliseconds(2500))))
             }
             again(.crash, every: faults.crashEvery)
         case .loseDisk:
             if let node = voters.randomElement(using: &generator), mayForget(node) {
                 loseDisk(of: node)
-                schedule(
-                    .restart(node), after: generator.duration(in: .zero...(.milliseconds(700))))
+                schedule(.restart(node), after: generator.duration(in: .zero...(.milliseconds(700))))
             }
             again(.loseDisk, every: faults.diskLossEvery)
         case .restart(let node): boot(node)
@@ -311,14 +308,12 @@ struct SimulatedCluster {
         let now = clock(of: host)
         hosts[node]?.raft = Raft(
             configuration: configuration, local: node,
-            bootstrap: outsiders.contains(node)
-                ? nil : Participants(voters: voters, learners: learners),
+            bootstrap: outsiders.contains(node) ? nil : Participants(voters: voters, learners: learners),
             restored: host.disk, disk: host.diskID, seed: generator.next(), at: now)
     }
 
     private mutating func flush(_ node: NodeID, runID: Int) throws {
-        guard let host = hosts[node], host.runID == runID, let request = host.unflushed.first
-        else { return }
+        guard let host = hosts[node], host.runID == runID, let request = host.unflushed.first else { return }
         hosts[node]?.unflushed.removeFirst()
         hosts[node]?.disk.apply(request)
         try step(node, .persisted(request.token))
@@ -367,23 +362,18 @@ struct SimulatedCluster {
                         + "\(readsAsked[read] ?? 0) were agreed on when it was asked")
             }
         case .rejected(let reason, let sender):
-            throw InvariantViolation(
-                description: "\(node) rejects what \(sender) honestly said: \(reason)")
+            throw InvariantViolation(description: "\(node) rejects what \(sender) honestly said: \(reason)")
         case .proposed, .refused, .roleChanged, .unreadable, .disk, .resumed: break
         }
     }
 
     private mutating func flushDelay() -> Duration { generator.duration(in: faults.flush) }
 
-    private mutating func transmit(
-        _ message: RaftMessage, from sender: NodeID, to receiver: NodeID
-    ) {
+    private mutating func transmit(_ message: RaftMessage, from sender: NodeID, to receiver: NodeID) {
         guard !generator.chance(faults.loss) else { return }
         let copies = generator.chance(faults.duplication) ? 2 : 1
         for _ in 0..<copies {
-            schedule(
-                .deliver(message, from: sender, to: receiver),
-                after: generator.duration(in: faults.delay))
+            schedule(.deliver(message, from: sender, to: receiver), after: generator.duration(in: faults.delay))
         }
     }
 }

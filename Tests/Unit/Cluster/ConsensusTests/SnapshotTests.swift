@@ -10,8 +10,7 @@ import Testing
 
     @Test func `after a restart the application receives the snapshot before anything else`() {
         let restored = DurableState(
-            hardState: HardState(term: Term(2), votedFor: nil), snapshot: snapshot,
-            entries: log([2], after: 3))
+            hardState: HardState(term: Term(2), votedFor: nil), snapshot: snapshot, entries: log([2], after: 3))
         var bench = Bench(restored: restored)
         #expect(bench.raft.commitIndex == LogIndex(3), "entry 4 is only known to be there")
         #expect(bench.step(.tick) == [.restore(snapshot)])
@@ -148,8 +147,7 @@ import Testing
     @Test
     func `a lost piece is sent again, and a follower that crashed starts from the first piece`() {
         var (leader, _) = leaderInPieces()
-        let second = leader.receive(
-            .snapshotPieceReply(index: LogIndex(1), receivedByteCount: 4), from: c)
+        let second = leader.receive(.snapshotPieceReply(index: LogIndex(1), receivedByteCount: 4), from: c)
         #expect(second.messages(to: c).map(Self.offset) == [4])
         var again: [UInt64?] = []
         for _ in 0..<8 {
@@ -157,8 +155,7 @@ import Testing
             leader.receive(.appendReply(accepted: true, matched: LogIndex(1)), from: b)
         }
         #expect(again.compactMap { $0 } == [4])
-        let anew = leader.receive(
-            .snapshotPieceReply(index: LogIndex(1), receivedByteCount: 0), from: c)
+        let anew = leader.receive(.snapshotPieceReply(index: LogIndex(1), receivedByteCount: 0), from: c)
         #expect(anew.messages(to: c).map(Self.offset) == [0])
     }
 
@@ -172,9 +169,7 @@ import Testing
         }
         follower.receive(piece(0), from: b, term: 1)
         let answer = follower.receive(piece(4), from: c, term: 2)
-        #expect(
-            answer.sends.map(\.kind)
-                == [.snapshotPieceReply(index: LogIndex(3), receivedByteCount: 0)])
+        #expect(answer.sends.map(\.kind) == [.snapshotPieceReply(index: LogIndex(3), receivedByteCount: 0)])
         #expect(follower.disk.snapshot == nil)
     }
 

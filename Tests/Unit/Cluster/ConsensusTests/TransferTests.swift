@@ -24,8 +24,7 @@ import Testing
         let actions = bench.step(.transferLeadership(to: c, ProposalID(1)))
         #expect(actions == [.send(RaftMessage(1, .timeoutNow), to: c)])
         let left = bench.receive(
-            .voteRequest(lastIndex: LogIndex(1), lastTerm: Term(1), isTransfer: true), from: c,
-            term: 2)
+            .voteRequest(lastIndex: LogIndex(1), lastTerm: Term(1), isTransfer: true), from: c, term: 2)
         #expect(left.contains(.transferred(ProposalID(1))))
         #expect(left.messages(to: c).map(\.kind) == [.voteReply(granted: true)])
         #expect(bench.raft.role == .follower)
@@ -52,8 +51,7 @@ import Testing
         var bench = leader()
         bench.step(.transferLeadership(to: c, ProposalID(1)))
         #expect(bench.step(.propose([1], ProposalID(2))).refusals == [.transferring(to: c)])
-        #expect(
-            bench.step(.change(.remove(b), ProposalID(3))).refusals == [.transferring(to: c)])
+        #expect(bench.step(.change(.remove(b), ProposalID(3))).refusals == [.transferring(to: c)])
         #expect(
             bench.step(.transferLeadership(to: b, ProposalID(4))).refusals == [
                 .transferring(to: c)
@@ -69,31 +67,24 @@ import Testing
 
     @Test func `a transfer to a node that cannot lead is refused`() {
         var bench = leader()
-        #expect(
-            bench.step(.transferLeadership(to: a, ProposalID(1))).refusals == [.nobodyToTransferTo])
+        #expect(bench.step(.transferLeadership(to: a, ProposalID(1))).refusals == [.nobodyToTransferTo])
         #expect(bench.step(.transferLeadership(to: d, ProposalID(1))).refusals == [.noVoter(d)])
         var alone = Bench(voters: [a])
         alone.elect()
-        #expect(
-            alone.step(.transferLeadership(to: nil, ProposalID(1))).refusals
-                == [.nobodyToTransferTo])
+        #expect(alone.step(.transferLeadership(to: nil, ProposalID(1))).refusals == [.nobodyToTransferTo])
         var follower = Bench()
-        #expect(
-            follower.step(.transferLeadership(to: b, ProposalID(1))).refusals == [.notLeader(nil)])
+        #expect(follower.step(.transferLeadership(to: b, ProposalID(1))).refusals == [.notLeader(nil)])
     }
 
     @Test func `a successor campaigns without a pre-vote, and other nodes vote for it`() {
         var successor = Bench(b)
         successor.receive(append(after: 0, of: 0, terms: [1]), from: a, term: 1)
         let campaign = successor.receive(.timeoutNow, from: a)
-        let request = RaftMessage.Kind.voteRequest(
-            lastIndex: LogIndex(1), lastTerm: Term(1), isTransfer: true)
+        let request = RaftMessage.Kind.voteRequest(lastIndex: LogIndex(1), lastTerm: Term(1), isTransfer: true)
         #expect(campaign.messages(to: c) == [RaftMessage(2, request)])
         var other = Bench(c)
         other.receive(append(after: 0, of: 0, terms: [1]), from: a, term: 1)
-        #expect(
-            other.receive(request, from: b, term: 2).messages(to: b).map(\.kind)
-                == [.voteReply(granted: true)])
+        #expect(other.receive(request, from: b, term: 2).messages(to: b).map(\.kind) == [.voteReply(granted: true)])
     }
 
     // MARK: - Reads
@@ -102,8 +93,7 @@ import Testing
         var bench = leader()
         let asked = bench.step(.read(ReadID(1)))
         let heartbeat = RaftMessage.Kind.append(
-            previousIndex: LogIndex(1), previousTerm: Term(1), entries: [], commit: LogIndex(1),
-            round: ReadRound(1))
+            previousIndex: LogIndex(1), previousTerm: Term(1), entries: [], commit: LogIndex(1), round: ReadRound(1))
         #expect(asked == [b, c].map { .send(RaftMessage(1, heartbeat), to: $0) })
         #expect(bench.receive(accepted(1), from: b).isEmpty, "that was said before the read")
         #expect(bench.receive(accepted(1, round: 1), from: b) == [.readable(ReadID(1))])

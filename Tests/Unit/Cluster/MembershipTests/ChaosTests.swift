@@ -22,9 +22,7 @@ import Testing
 
     static func disturb(_ network: SimulatedNetwork, _ random: inout SeededGenerator) {
         let node = Int.random(in: 0..<network.nodeCount, using: &random)
-        let other =
-            (node + Int.random(in: 1..<network.nodeCount, using: &random))
-            % network.nodeCount
+        let other = (node + Int.random(in: 1..<network.nodeCount, using: &random)) % network.nodeCount
         let cut: SimulatedNetwork.Cut = random.chance(0.5) ? .drops : .holds
         switch Int.random(in: 0..<8, using: &random) {
         case 0: if network.isRunning(node) { network.crash(node) }
@@ -39,9 +37,7 @@ import Testing
     }
 
     @Test(arguments: [2, 3, 4, 5, 7, 12], UInt64(1)...(isNightly ? 8 : 3))
-    func `five seconds after the last fault all nodes agree on the running members`(
-        nodeCount: Int, seed: UInt64
-    ) {
+    func `five seconds after the last fault all nodes agree on the running members`(nodeCount: Int, seed: UInt64) {
         let network = Self.run(nodeCount: nodeCount, seed: seed)
         let running = (0..<nodeCount).filter { network.isRunning($0) }
         let gone = (0..<nodeCount).filter { !network.isRunning($0) }

@@ -13,15 +13,12 @@ import Testing
     }
 
     private func alive(_ node: Int) -> MemberUpdate {
-        MemberUpdate(
-            node: names[node], state: .alive, incarnation: Incarnation(5), source: names[node])
+        MemberUpdate(node: names[node], state: .alive, incarnation: Incarnation(5), source: names[node])
     }
 
     /// Member `a`, which has received messages from b and c.
     private func met() -> Swim {
-        var swim = Swim(
-            local: names[0], incarnation: Incarnation(9), peers: Array(names[..<3]), seed: 1,
-            at: .zero)
+        var swim = Swim(local: names[0], incarnation: Incarnation(9), peers: Array(names[..<3]), seed: 1, at: .zero)
         for node in 1...2 {
             let message = SwimMessage(.gossip, updates: [alive(node)])
             _ = step(&swim, .received(message, from: names[node]), at: .milliseconds(1))
@@ -44,9 +41,7 @@ import Testing
     @Test func `messages of a removed member are ignored, and no message mentions it`() {
         var swim = met()
         _ = step(&swim, .configure([names[1]]), at: .milliseconds(2))
-        let actions = step(
-            &swim, .received(SwimMessage(.ping(ProbeSequence(1))), from: names[2]),
-            at: .milliseconds(3))
+        let actions = step(&swim, .received(SwimMessage(.ping(ProbeSequence(1))), from: names[2]), at: .milliseconds(3))
         #expect(actions.isEmpty)
         let told = (1...40).flatMap { step(&swim, .tick, at: .milliseconds(100 * $0)) }
         for case .send(let message, let node) in told {
@@ -58,8 +53,7 @@ import Testing
     @Test func `a majority is calculated from the current members`() {
         var swim = met()
         #expect(!swim.isIsolated)
-        let grown = step(
-            &swim, .configure(names + ["e", "f"].map { NodeID($0) }), at: .milliseconds(3))
+        let grown = step(&swim, .configure(names + ["e", "f"].map { NodeID($0) }), at: .milliseconds(3))
         #expect(grown == [.isolated(true)], "three of six are no majority")
         let shrunk = step(&swim, .configure([names[1]]), at: .milliseconds(3))
         #expect(shrunk == [.isolated(false)])

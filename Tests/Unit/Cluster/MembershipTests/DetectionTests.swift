@@ -25,39 +25,30 @@ import Testing
     }
 
     @Test(arguments: sizes, seeds)
-    func `an agent whose end one node detected is dead for all within half a second`(
-        nodeCount: Int, seed: UInt64
-    ) {
+    func `an agent whose end one node detected is dead for all within half a second`(nodeCount: Int, seed: UInt64) {
         let network = Self.formed(nodeCount, seed)
         let survivors = Array(1..<nodeCount)
         network.crash(0, seenBy: [1])
-        let time = network.time(
-            until: { network.all(survivors, see: .dead, of: [0]) }, limit: .seconds(5))
+        let time = network.time(until: { network.all(survivors, see: .dead, of: [0]) }, limit: .seconds(5))
         #expect((time ?? .seconds(99)) <= .milliseconds(500), "seed \(seed): \(time as Any)")
         #expect(network.deaths(of: survivors, seenBy: survivors).isEmpty, "seed \(seed)")
     }
 
     @Test(arguments: sizes, seeds)
-    func `an agent whose end all nodes detected is dead for all within half a second`(
-        nodeCount: Int, seed: UInt64
-    ) {
+    func `an agent whose end all nodes detected is dead for all within half a second`(nodeCount: Int, seed: UInt64) {
         let network = Self.formed(nodeCount, seed)
         let survivors = Array(1..<nodeCount)
         network.crash(0)
-        let time = network.time(
-            until: { network.all(survivors, see: .dead, of: [0]) }, limit: .seconds(5))
+        let time = network.time(until: { network.all(survivors, see: .dead, of: [0]) }, limit: .seconds(5))
         #expect((time ?? .seconds(99)) <= .milliseconds(500), "seed \(seed): \(time as Any)")
     }
 
     @Test(arguments: sizes, seeds)
-    func `a stopped agent is dead for all within four seconds, and no other agent is`(
-        nodeCount: Int, seed: UInt64
-    ) {
+    func `a stopped agent is dead for all within four seconds, and no other agent is`(nodeCount: Int, seed: UInt64) {
         let network = Self.formed(nodeCount, seed)
         let survivors = Array(1..<nodeCount)
         network.pause(0)
-        let time = network.time(
-            until: { network.all(survivors, see: .dead, of: [0]) }, limit: .seconds(10))
+        let time = network.time(until: { network.all(survivors, see: .dead, of: [0]) }, limit: .seconds(10))
         #expect((time ?? .seconds(99)) <= .seconds(4), "seed \(seed): \(time as Any)")
         network.run(for: .seconds(5))
         #expect(network.deaths(of: survivors, seenBy: survivors).isEmpty, "seed \(seed)")
@@ -69,34 +60,24 @@ import Testing
         for victim in [0, 1, 2] {
             network.pause(victim)
             let survivors = (victim + 1)..<4
-            let time = network.time(
-                until: { network.all(survivors, see: .dead, of: [victim]) }, limit: .seconds(30))
-            #expect(
-                (time ?? .seconds(99)) <= .seconds(4), "seed \(seed) #\(victim): \(time as Any)")
+            let time = network.time(until: { network.all(survivors, see: .dead, of: [victim]) }, limit: .seconds(30))
+            #expect((time ?? .seconds(99)) <= .seconds(4), "seed \(seed) #\(victim): \(time as Any)")
         }
     }
 
     @Test(arguments: seeds)
-    func `the second and third crash in four nodes are detected as fast as the first`(seed: UInt64)
-    {
+    func `the second and third crash in four nodes are detected as fast as the first`(seed: UInt64) {
         let network = Self.formed(4, seed)
         for victim in [0, 1, 2] {
             network.crash(victim, seenBy: [3])
             let survivors = (victim + 1)..<4
-            let time = network.time(
-                until: { network.all(survivors, see: .dead, of: [victim]) }, limit: .seconds(30))
-            #expect(
-                (time ?? .seconds(99)) <= .milliseconds(500),
-                "seed \(seed) #\(victim): \(time as Any)")
+            let time = network.time(until: { network.all(survivors, see: .dead, of: [victim]) }, limit: .seconds(30))
+            #expect((time ?? .seconds(99)) <= .milliseconds(500), "seed \(seed) #\(victim): \(time as Any)")
         }
     }
 
-    @Test(
-        arguments: [(1, 2), (1, 3), (1, 4), (2, 4), (2, 6), (3, 9), (1, 16), (4, 16), (8, 16)],
-        seeds)
-    func `both sides detect a silent partition within four seconds`(
-        split: (Int, Int), seed: UInt64
-    ) {
+    @Test(arguments: [(1, 2), (1, 3), (1, 4), (2, 4), (2, 6), (3, 9), (1, 16), (4, 16), (8, 16)], seeds)
+    func `both sides detect a silent partition within four seconds`(split: (Int, Int), seed: UInt64) {
         let (minority, nodeCount) = split
         let network = Self.formed(nodeCount, seed)
         let left = Array(0..<minority)
@@ -104,8 +85,7 @@ import Testing
         network.partition(0..<minority)
         let time = network.time(
             until: {
-                network.all(left, see: .dead, of: right)
-                    && network.all(right, see: .dead, of: left)
+                network.all(left, see: .dead, of: right) && network.all(right, see: .dead, of: left)
             }, limit: .seconds(20))
         #expect((time ?? .seconds(99)) <= .seconds(4), "seed \(seed): \(time as Any)")
         #expect(left.allSatisfy { network.isIsolated($0) }, "seed \(seed)")
@@ -116,9 +96,7 @@ import Testing
     }
 
     @Test(arguments: [true, false], seeds)
-    func `a node that can only send or only receive is dead for all within four seconds`(
-        hears: Bool, seed: UInt64
-    ) {
+    func `a node that can only send or only receive is dead for all within four seconds`(hears: Bool, seed: UInt64) {
         let network = Self.formed(4, seed)
         for other in 1..<4 {
             hears ? network.cut(from: 0, to: other) : network.cut(from: other, to: 0)

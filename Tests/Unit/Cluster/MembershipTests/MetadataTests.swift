@@ -8,9 +8,7 @@ import Testing
         try #require(MemberMetadata([UInt8(truncatingIfNeeded: number), 7]))
     }
 
-    private func metadata(
-        of node: Int, seenBy observer: Int, _ network: SimulatedNetwork
-    ) -> MemberMetadata? {
+    private func metadata(of node: Int, seenBy observer: Int, _ network: SimulatedNetwork) -> MemberMetadata? {
         network.members(seenBy: observer).first { $0.node == network.names[node] }?.metadata
     }
 
@@ -36,8 +34,7 @@ import Testing
             words[node] = try word(node)
             network.describe(node, try word(node))
         }
-        let time = network.time(
-            until: { everybodyKnows(words, Array(0..<nodeCount), network) }, limit: .seconds(5))
+        let time = network.time(until: { everybodyKnows(words, Array(0..<nodeCount), network) }, limit: .seconds(5))
         let taken = try #require(time, "seed \(seed)")
         #expect(taken <= .seconds(1), "seed \(seed)")
     }
@@ -66,16 +63,13 @@ import Testing
 
     @Test func `a suspicion contains the metadata of the incarnation that it concerns`() throws {
         let names = ["a", "b", "c"].map { NodeID($0) }
-        var swim = Swim(
-            local: names[0], incarnation: Incarnation(9), peers: names, seed: 1, at: .zero)
+        var swim = Swim(local: names[0], incarnation: Incarnation(9), peers: names, seed: 1, at: .zero)
         var actions: [SwimAction] = []
         func receive(_ state: MemberState, _ incarnation: UInt64, _ metadata: MemberMetadata) {
             let update = MemberUpdate(
                 node: names[1], state: state, incarnation: Incarnation(incarnation),
                 source: names[2], metadata: metadata)
-            swim.step(
-                .received(SwimMessage(.gossip, updates: [update]), from: names[2]), at: .zero,
-                into: &actions)
+            swim.step(.received(SwimMessage(.gossip, updates: [update]), from: names[2]), at: .zero, into: &actions)
         }
         receive(.alive, 5, try word(5))
         receive(.suspect, 7, try word(7))

@@ -5,15 +5,12 @@ import Testing
 
 /// Tests the small values inside the machine.
 @Suite struct PartsTests {
-    private static func ends(
-        accusers: Int, witnesses: Int, memberCount: Int
-    ) -> Duration {
+    private static func ends(accusers: Int, witnesses: Int, memberCount: Int) -> Duration {
         var suspicion = Suspicion(startedAt: .zero, accuser: NodeID("a0"))
         for number in 1..<max(accusers, 1) where accusers > 1 {
             _ = suspicion.accuse(by: NodeID("a\(number)"))
         }
-        return suspicion.deadline(
-            witnesses: witnesses, memberCount: memberCount, configuration: .standard) - .zero
+        return suspicion.deadline(witnesses: witnesses, memberCount: memberCount, configuration: .standard) - .zero
     }
 
     @Test(arguments: [
@@ -54,8 +51,7 @@ import Testing
     }
 
     private func update(_ name: String, _ state: MemberState = .alive) -> MemberUpdate {
-        MemberUpdate(
-            node: NodeID(name), state: state, incarnation: Incarnation(1), source: NodeID(name))
+        MemberUpdate(node: NodeID(name), state: state, incarnation: Incarnation(1), source: NodeID(name))
     }
 
     @Test func `gossip prefers updates that were sent least, and newer ones replace older ones`() {

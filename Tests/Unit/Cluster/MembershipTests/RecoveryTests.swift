@@ -11,9 +11,7 @@ import Testing
     }
 
     @Test(arguments: [(1, 4), (1, 6), (2, 4), (4, 16), (8, 16)], Heal.allCases)
-    func `a healed partition recovers within two seconds, and no healthy node is dead`(
-        split: (Int, Int), heal: Heal
-    ) {
+    func `a healed partition recovers within two seconds, and no healthy node is dead`(split: (Int, Int), heal: Heal) {
         let (minority, nodeCount) = split
         // Outdated messages accumulate within seconds, so a longer cut of many nodes would test nothing new.
         let outage = Duration.seconds(nodeCount > 6 ? 15 : 60)
@@ -21,16 +19,14 @@ import Testing
             let network = DetectionTests.formed(nodeCount, seed)
             let left = Array(0..<minority)
             let right = Array(minority..<nodeCount)
-            network.partition(
-                0..<minority, heal == .oldStreamsWithStaleUpdates ? .holds : .drops)
+            network.partition(0..<minority, heal == .oldStreamsWithStaleUpdates ? .holds : .drops)
             network.run(for: outage)
             let healed = network.now
             network.heal(newStreams: heal == .newStreams)
             let everyone = left + right
             let time = network.time(
                 until: {
-                    network.all(everyone, see: .alive, of: everyone)
-                        && everyone.allSatisfy { !network.isIsolated($0) }
+                    network.all(everyone, see: .alive, of: everyone) && everyone.allSatisfy { !network.isIsolated($0) }
                 }, limit: .seconds(30))
             #expect((time ?? .seconds(99)) <= .seconds(2), "seed \(seed): \(time as Any)")
             network.run(for: .seconds(10))
@@ -55,17 +51,14 @@ import Testing
     }
 
     @Test(arguments: [2, 4, 6, 16], seeds)
-    func `a paused node declares no other dead and recovers within two seconds`(
-        nodeCount: Int, seed: UInt64
-    ) {
+    func `a paused node declares no other dead and recovers within two seconds`(nodeCount: Int, seed: UInt64) {
         let network = DetectionTests.formed(nodeCount, seed)
         let everyone = Array(0..<nodeCount)
         for outage in [Duration.milliseconds(700), .seconds(3), .seconds(40)] {
             network.pause(0)
             network.run(for: outage)
             network.resume(0)
-            let time = network.time(
-                until: { network.all(everyone, see: .alive, of: everyone) }, limit: .seconds(20))
+            let time = network.time(until: { network.all(everyone, see: .alive, of: everyone) }, limit: .seconds(20))
             #expect((time ?? .seconds(99)) <= .seconds(2), "seed \(seed): \(time as Any)")
             network.run(for: .seconds(5))
         }
@@ -73,13 +66,10 @@ import Testing
     }
 
     @Test(arguments: [2, 4], seeds)
-    func `a suspicion does not expire while the node that has it is paused`(
-        nodeCount: Int, seed: UInt64
-    ) {
+    func `a suspicion does not expire while the node that has it is paused`(nodeCount: Int, seed: UInt64) {
         let network = DetectionTests.formed(nodeCount, seed)
         network.pause(1)
-        let time = network.time(
-            until: { network.state(of: 1, seenBy: 0) == .suspect }, limit: .seconds(10))
+        let time = network.time(until: { network.state(of: 1, seenBy: 0) == .suspect }, limit: .seconds(10))
         #expect(time != nil, "seed \(seed)")
         network.pause(0)
         network.resume(1)
@@ -125,17 +115,14 @@ import Testing
         network.run(for: outage)
         network.start(2)
         let everyone = Array(0..<4)
-        let time = network.time(
-            until: { network.all(everyone, see: .alive, of: everyone) }, limit: .seconds(20))
+        let time = network.time(until: { network.all(everyone, see: .alive, of: everyone) }, limit: .seconds(20))
         #expect((time ?? .seconds(99)) <= .seconds(1), "seed \(seed): \(time as Any)")
         network.run(for: .seconds(10))
         #expect(network.all(everyone, see: .alive, of: everyone), "seed \(seed)")
     }
 
     @Test(arguments: [2, 4, 16], seeds)
-    func `a member that leaves has left for all nodes at once and can return`(
-        nodeCount: Int, seed: UInt64
-    ) {
+    func `a member that leaves has left for all nodes at once and can return`(nodeCount: Int, seed: UInt64) {
         let network = DetectionTests.formed(nodeCount, seed)
         let others = Array(1..<nodeCount)
         network.leave(0)
@@ -165,9 +152,7 @@ import Testing
     }
 
     @Test(arguments: [2, 3, 16], [31, 32] as [UInt64])
-    func `five minutes with five percent message loss make no node dead in any cluster`(
-        nodeCount: Int, seed: UInt64
-    ) {
+    func `five minutes with five percent message loss make no node dead in any cluster`(nodeCount: Int, seed: UInt64) {
         let network = SimulatedNetwork(nodeCount: nodeCount, seed: seed)
         network.loss = 0.05
         network.run(for: .seconds(nodeCount > 8 ? 60 : 300))

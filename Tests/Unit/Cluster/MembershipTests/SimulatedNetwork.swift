@@ -209,9 +209,7 @@ final class SimulatedNetwork {
     }
 
     /// The deaths of these subjects that these observers have declared since then.
-    func deaths(
-        of subjects: [Int], seenBy observers: [Int], since: Instant = .zero
-    ) -> [Observation] {
+    func deaths(of subjects: [Int], seenBy observers: [Int], since: Instant = .zero) -> [Observation] {
         observations.filter { observation in
             guard observation.at >= since, observers.contains(observation.observer),
                 case .changed(let member, _) = observation.action, member.state == .dead,

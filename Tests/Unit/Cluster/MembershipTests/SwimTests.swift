@@ -28,16 +28,12 @@ private struct Bench {
         swim.step(input, at: now, into: &actions)
     }
 
-    mutating func receive(_ kind: SwimMessage.Kind, _ updates: [MemberUpdate] = [], from node: Int)
-    {
+    mutating func receive(_ kind: SwimMessage.Kind, _ updates: [MemberUpdate] = [], from node: Int) {
         take(.received(SwimMessage(kind, updates: updates), from: names[node]))
     }
 
-    func update(
-        _ node: Int, _ state: MemberState, by source: Int, incarnation: Incarnation = born
-    ) -> MemberUpdate {
-        MemberUpdate(
-            node: names[node], state: state, incarnation: incarnation, source: names[source])
+    func update(_ node: Int, _ state: MemberState, by source: Int, incarnation: Incarnation = born) -> MemberUpdate {
+        MemberUpdate(node: names[node], state: state, incarnation: incarnation, source: names[source])
     }
 
     /// Moves the time to the next deadline and sends a tick.
@@ -47,9 +43,7 @@ private struct Bench {
     }
 
     /// Sends ticks until the condition is true.
-    mutating func tick(
-        until condition: (Bench) -> Bool, at location: SourceLocation = #_sourceLocation
-    ) {
+    mutating func tick(until condition: (Bench) -> Bool, at location: SourceLocation = #_sourceLocation) {
         for _ in 0..<200 {
             tick()
             if condition(self) { return }
@@ -63,8 +57,7 @@ private struct Bench {
             guard case .ping(let sequence) = message.kind else { continue }
             if let position = names.firstIndex(of: node) { onPing(position, now) }
             swim.step(
-                .received(SwimMessage(.acknowledge(sequence, subject: node)), from: node),
-                at: now, into: &answers)
+                .received(SwimMessage(.acknowledge(sequence, subject: node)), from: node), at: now, into: &answers)
         }
     }
 
@@ -91,29 +84,24 @@ private struct Bench {
 @Suite struct SwimTests {
     @Test func `a node without contact treats its peers as dead but sends this to nobody`() {
         let names = ["a", "b", "c"].map { NodeID($0) }
-        var swim = Swim(
-            local: names[1], incarnation: Incarnation(9), peers: names, seed: 1, at: .zero)
+        var swim = Swim(local: names[1], incarnation: Incarnation(9), peers: names, seed: 1, at: .zero)
         #expect(swim.members.map(\.node) == names)
         #expect(swim.members.map(\.state) == [.dead, .alive, .dead])
         #expect(swim.isIsolated)
         var actions: [SwimAction] = []
         swim.step(.streamOpened(names[0]), at: .zero, into: &actions)
-        let own = MemberUpdate(
-            node: names[1], state: .alive, incarnation: Incarnation(9), source: names[1])
+        let own = MemberUpdate(node: names[1], state: .alive, incarnation: Incarnation(9), source: names[1])
         #expect(actions == [.send(SwimMessage(.pushPull, updates: [own]), to: names[0])])
     }
 
     @Test func `a node without peers is not isolated and has no deadline`() {
-        let swim = Swim(
-            local: NodeID("a"), incarnation: Incarnation(1), peers: [], seed: 1, at: .zero)
+        let swim = Swim(local: NodeID("a"), incarnation: Incarnation(1), peers: [], seed: 1, at: .zero)
         #expect(!swim.isIsolated)
         #expect(swim.nextDeadline == nil)
     }
 
     @Test(arguments: [MemberState.suspect, .dead, .left])
-    func `a node refutes a false message about itself at once with a new incarnation`(
-        state: MemberState
-    ) {
+    func `a node refutes a false message about itself at once with a new incarnation`(state: MemberState) {
         var bench = Bench(nodeCount: 4)
         bench.receive(.gossip, [bench.update(0, state, by: 2)], from: 1)
         let refutation = bench.update(0, .alive, by: 0, incarnation: Incarnation(101))
@@ -259,9 +247,7 @@ private struct Bench {
         bench.receive(.gossip, [bench.update(0, .dead, by: 2)], from: 1)
         #expect(bench.actions.isEmpty)
         bench.receive(.ping(ProbeSequence(3)), from: 1)
-        #expect(
-            bench.messages(to: 1).map(\.kind)
-                == [.acknowledge(ProbeSequence(3), subject: bench.names[0])])
+        #expect(bench.messages(to: 1).map(\.kind) == [.acknowledge(ProbeSequence(3), subject: bench.names[0])])
     }
 
     @Test(arguments: [4, 16, 64, 500])

@@ -21,8 +21,7 @@ import Testing
 
     @Test func `the digest depends on the rows, and not on how they came about`() {
         let direct = store([Write("a", [1])], [Write("b", [2])])
-        let indirect = store(
-            [Write("c", [3]), Write("b", [9])], [Write("b", [2]), Write("c", nil), Write("a", [1])])
+        let indirect = store([Write("c", [3]), Write("b", [9])], [Write("b", [2]), Write("c", nil), Write("a", [1])])
         #expect(direct.digest == indirect.digest)
         #expect(direct.digest != store([Write("a", [2])], [Write("b", [1])]).digest)
         #expect(direct.digest != store([Write("a", [1]), Write("b", [2])]).digest)

@@ -44,8 +44,7 @@ import WireProtocol
     /// The encoding of a value in whose JSON a text is replaced.
     private func forged(_ value: some Encodable, _ old: String, _ new: String) throws -> [UInt8] {
         try #require(value.json.compact.contains(old))
-        return Document(try JSONValue(parsing: value.json.compact.replacing(old, with: new)))
-            .encoded
+        return Document(try JSONValue(parsing: value.json.compact.replacing(old, with: new))).encoded
     }
 
     private let finding = LogFinding(
@@ -62,16 +61,14 @@ import WireProtocol
     }
 
     @Test func `a finding is read only up to its limits`() throws {
-        let long = try LogFinding(
-            decoding: forged(finding, "short", String(repeating: "x", count: 5000)))
+        let long = try LogFinding(decoding: forged(finding, "short", String(repeating: "x", count: 5000)))
         #expect(long.line.count == LogFinding.lineLimit)
         let many = try LogFinding(decoding: forged(finding, "[4]", "\(Array(0..<5000))"))
         #expect(many.accused?.worldRanks.count == Accused.rankLimit)
     }
 
     @Test func `a reason with a negative rank is refused`() throws {
-        let bytes = try forged(
-            EndReason.drained(RankPlace(NodeRank(7), on: NodeID("a"))), "7", "-7")
+        let bytes = try forged(EndReason.drained(RankPlace(NodeRank(7), on: NodeID("a"))), "7", "-7")
         #expect(throws: CBORError.self) { try EndReason(decoding: bytes) }
     }
 

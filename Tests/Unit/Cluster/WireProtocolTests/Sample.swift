@@ -1,5 +1,6 @@
-// Examples of all values in messages and in the log, with every kind, every choice and the limits. A document has only a few
-// examples. Protocols/vectors/wire contains their bytes. A sample never changes after its bytes have been published.
+// Examples of all values in messages and in the log, with every kind, every choice and the limits. A document has only
+// a few examples. Protocols/vectors/wire contains their bytes. A sample never changes after its bytes have been
+// published.
 
 import Base
 import CBOR

@@ -7,13 +7,10 @@ import Diagnosis
 import WireProtocol
 
 extension Sample {
-    private static let shard = ShardID(
-        group: GroupName("prefill-0"), generation: Generation(3), rank: NodeRank(1))
+    private static let shard = ShardID(group: GroupName("prefill-0"), generation: Generation(3), rank: NodeRank(1))
 
     static let findings: [Sample] = [
-        Sample(
-            "findings of a node whose shards are well",
-            .findings(NodeLogFindings(node: NodeID("n"), shards: []))),
+        Sample("findings of a node whose shards are well", .findings(NodeLogFindings(node: NodeID("n"), shards: []))),
         Sample(
             "findings",
             .findings(
@@ -36,8 +33,7 @@ extension Sample {
                                 LogFinding(
                                     kind: "heartbeat-lost", line: "显存不足",
                                     time: TimeSpan(earliest: .min, latest: .max),
-                                    accused: Accused(
-                                        worldRanks: [], nodeRank: nil, address: "10.0.0.1", die: 3)
+                                    accused: Accused(worldRanks: [], nodeRank: nil, address: "10.0.0.1", die: 3)
                                 ),
                                 LogFinding(
                                     kind: "of-tomorrow", line: "",
@@ -61,9 +57,7 @@ extension Sample {
     static let inventory: [Sample] = [
         told(["hostname": "节点-1", "dies": [-1, .number(0.5), true]], at: 1_795_547_128_120),
         told(.null, at: .min),
-        Sample(
-            "request for what a node told the leader",
-            .request(RequestID(7), .inventory(NodeID("node-3")))),
+        Sample("request for what a node told the leader", .request(RequestID(7), .inventory(NodeID("node-3")))),
         Sample("request for a preview", .request(RequestID(8), .preview([.stop(nil)]))),
         Sample("request to confirm what is agreed", .request(RequestID(8), .confirm)),
         Sample("answer: confirmed", .answer(RequestID(8), .confirmed(LogIndex(4711)))),

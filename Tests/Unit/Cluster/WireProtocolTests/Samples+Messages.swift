@@ -30,8 +30,7 @@ extension Sample {
     private static let node2 = NodeID("node-2")
 
     private static func update(_ state: MemberState, _ incarnation: UInt64) -> MemberUpdate {
-        MemberUpdate(
-            node: node2, state: state, incarnation: Incarnation(incarnation), source: node1)
+        MemberUpdate(node: node2, state: state, incarnation: Incarnation(incarnation), source: node1)
     }
 
     static let swim: [Sample] = [
@@ -46,15 +45,10 @@ extension Sample {
                         update(.dead, 256), update(.left, largest),
                     ]))),
         Sample("ping of the largest sequence", .swim(SwimMessage(.ping(ProbeSequence(largest))))),
-        Sample(
-            "ping request",
-            .swim(SwimMessage(.pingRequest(ProbeSequence(7), target: NodeID("节点-3"))))),
+        Sample("ping request", .swim(SwimMessage(.pingRequest(ProbeSequence(7), target: NodeID("节点-3"))))),
         Sample(
             "acknowledge",
-            .swim(
-                SwimMessage(
-                    .acknowledge(ProbeSequence(65_536), subject: node2),
-                    updates: [update(.alive, 1)]))),
+            .swim(SwimMessage(.acknowledge(ProbeSequence(65_536), subject: node2), updates: [update(.alive, 1)]))),
         Sample(
             "acknowledge with a clock",
             .swim(
@@ -65,11 +59,8 @@ extension Sample {
             "acknowledge with a clock before its time",
             .swim(
                 SwimMessage(
-                    .acknowledge(ProbeSequence(8), subject: node1),
-                    clock: WallTime(millisecondsSinceEpoch: .min)))),
-        Sample(
-            "negative acknowledge",
-            .swim(SwimMessage(.negativeAcknowledge(ProbeSequence(4_294_967_296))))),
+                    .acknowledge(ProbeSequence(8), subject: node1), clock: WallTime(millisecondsSinceEpoch: .min)))),
+        Sample("negative acknowledge", .swim(SwimMessage(.negativeAcknowledge(ProbeSequence(4_294_967_296))))),
         Sample("push-pull", .swim(SwimMessage(.pushPull, updates: [update(.alive, 3)]))),
         Sample("pull reply", .swim(SwimMessage(.pullReply, updates: [update(.dead, 4)]))),
         Sample("gossip", .swim(SwimMessage(.gossip, updates: [update(.suspect, 5)]))),
@@ -79,9 +70,7 @@ extension Sample {
     ]
 
     private static func described(_ digest: InventoryDigest) -> MemberUpdate {
-        MemberUpdate(
-            node: node2, state: .alive, incarnation: Incarnation(6), source: node2,
-            metadata: digest.metadata)
+        MemberUpdate(node: node2, state: .alive, incarnation: Incarnation(6), source: node2, metadata: digest.metadata)
     }
 
     static let digest = InventoryDigest(
@@ -108,36 +97,26 @@ extension Sample {
 
     static let raft: [Sample] =
         [
-            raft(
-                "pre-vote request", term: 8,
-                .preVoteRequest(lastIndex: LogIndex(42), lastTerm: Term(7))),
+            raft("pre-vote request", term: 8, .preVoteRequest(lastIndex: LogIndex(42), lastTerm: Term(7))),
             raft("pre-vote granted", term: 8, .preVoteReply(granted: true)),
             raft("pre-vote refused", term: 7, .preVoteReply(granted: false)),
             raft("vote request", term: 0, .voteRequest(lastIndex: .zero, lastTerm: .zero)),
             raft("vote granted", term: largest, .voteReply(granted: true)),
             raft(
                 "heartbeat", term: 7,
-                .append(
-                    previousIndex: LogIndex(42), previousTerm: Term(7), entries: [],
-                    commit: LogIndex(42))),
+                .append(previousIndex: LogIndex(42), previousTerm: Term(7), entries: [], commit: LogIndex(42))),
             raft(
                 "append of a leadership and a transaction", term: 7,
-                .append(
-                    previousIndex: LogIndex(40), previousTerm: Term(6), entries: entries,
-                    commit: LogIndex(40))),
+                .append(previousIndex: LogIndex(40), previousTerm: Term(6), entries: entries, commit: LogIndex(40))),
             raft("append accepted", term: 7, .appendReply(accepted: true, matched: LogIndex(42))),
-            raft(
-                "append refused", term: 7,
-                .appendReply(accepted: false, matched: LogIndex(largest))),
+            raft("append refused", term: 7, .appendReply(accepted: false, matched: LogIndex(largest))),
             raft(
                 "snapshot", term: 7,
-                .installSnapshot(
-                    Snapshot(index: LogIndex(500), term: Term(6), state: state[0].bytes))),
+                .installSnapshot(Snapshot(index: LogIndex(500), term: Term(6), state: state[0].bytes))),
             raft("snapshot reply", term: 7, .snapshotReply(matched: LogIndex(500))),
         ] + changesRaft + disksRaft
 
-    private static let participants = Participants(
-        voters: [node1, node2], learners: [NodeID("节点-3")])
+    private static let participants = Participants(voters: [node1, node2], learners: [NodeID("节点-3")])
 
     /// Messages with the IDs of disks.
     private static let disksRaft: [Sample] = [
@@ -151,9 +130,7 @@ extension Sample {
         Sample(
             "vote granted on a disk",
             .raft(
-                RaftMessage(
-                    term: Term(8), .voteReply(granted: true),
-                    stamp: DiskStamp(disk: DiskID(.max), runID: 0)))),
+                RaftMessage(term: Term(8), .voteReply(granted: true), stamp: DiskStamp(disk: DiskID(.max), runID: 0)))),
         Sample(
             "append accepted on a disk",
             .raft(
@@ -164,14 +141,11 @@ extension Sample {
             "append of the disks of voters, and of none", term: 8,
             .append(
                 previousIndex: LogIndex(42), previousTerm: Term(7),
-                entries: [[node1: DiskID(.max), node2: DiskID(0)], [:]].enumerated()
-                    .compactMap { offset, disks in
-                        Participants(voters: [node1, node2], disks: disks).map {
-                            LogEntry(
-                                index: LogIndex(UInt64(43 + offset)), term: Term(8),
-                                payload: .participants($0))
-                        }
-                    }, commit: LogIndex(42))),
+                entries: [[node1: DiskID(.max), node2: DiskID(0)], [:]].enumerated().compactMap { offset, disks in
+                    Participants(voters: [node1, node2], disks: disks).map {
+                        LogEntry(index: LogIndex(UInt64(43 + offset)), term: Term(8), payload: .participants($0))
+                    }
+                }, commit: LogIndex(42))),
     ]
 
     /// Changes of the voters, transfers of leadership, reads and long snapshots.
@@ -191,8 +165,7 @@ extension Sample {
                 entries: [(participants, 43), (Participants(voters: [node1]), 44)].compactMap {
                     participants, index in
                     participants.map {
-                        LogEntry(
-                            index: LogIndex(index), term: Term(7), payload: .participants($0))
+                        LogEntry(index: LogIndex(index), term: Term(7), payload: .participants($0))
                     }
                 }, commit: LogIndex(42))),
         raft(
@@ -201,9 +174,7 @@ extension Sample {
         raft(
             "snapshot with participants", term: 7,
             .installSnapshot(
-                Snapshot(
-                    index: LogIndex(500), term: Term(6), state: state[0].bytes,
-                    participants: participants))),
+                Snapshot(index: LogIndex(500), term: Term(6), state: state[0].bytes, participants: participants))),
         raft("campaign now", term: 7, .timeoutNow),
         raft(
             "piece of a snapshot", term: 7,
@@ -217,8 +188,6 @@ extension Sample {
                 SnapshotPiece(
                     index: LogIndex(500), term: Term(6), participants: nil,
                     stateByteCount: 2, offset: 0, bytes: [0, 1]))),
-        raft(
-            "piece reply", term: 7,
-            .snapshotPieceReply(index: LogIndex(500), receivedByteCount: 1_048_578)),
+        raft("piece reply", term: 7, .snapshotPieceReply(index: LogIndex(500), receivedByteCount: 1_048_578)),
     ]
 }

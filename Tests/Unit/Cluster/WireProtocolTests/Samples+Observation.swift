@@ -16,8 +16,7 @@ extension Sample {
         exit: ExitStatus? = nil, logTail: [String] = [], endedAt: Int64? = nil
     ) -> ShardReport {
         ShardReport(
-            shard: ShardID(
-                group: GroupName("prefill-0"), generation: Generation(3), rank: .master),
+            shard: ShardID(group: GroupName("prefill-0"), generation: Generation(3), rank: .master),
             state: state, processID: process, since: WallTime(millisecondsSinceEpoch: since),
             reason: exit.map { .exited($0) }, logTail: logTail,
             endedAt: endedAt.map { EndTime(microsecondsSinceEpoch: $0) })
@@ -30,9 +29,7 @@ extension Sample {
     }
 
     private static func nodeReport(_ shards: [ShardReport]) -> NodeReport {
-        NodeReport(
-            node: NodeID("node-1"), applied: LogIndex(42),
-            shards: shards)
+        NodeReport(node: NodeID("node-1"), applied: LogIndex(42), shards: shards)
     }
 
     private static var reportWithMetrics: NodeReport {
@@ -65,13 +62,8 @@ extension Sample {
     static let report: [Sample] = [
         Sample("report with loads", .report(reportWithLoads)),
         Sample("report with metrics", .report(reportWithMetrics)),
-        Sample(
-            "report of an idle node",
-            .report(
-                NodeReport(
-                    node: NodeID("n"), applied: .zero, shards: []))),
-        Sample(
-            "report of an engine of another cluster", .report(nodeReport([shardOfAnotherCluster]))),
+        Sample("report of an idle node", .report(NodeReport(node: NodeID("n"), applied: .zero, shards: []))),
+        Sample("report of an engine of another cluster", .report(nodeReport([shardOfAnotherCluster]))),
         Sample(
             "report of every shard state",
             .report(
@@ -113,11 +105,9 @@ extension Sample {
                 nodeReport(
                     [
                         LoadingProgress(phase: .meeting, moves: 1),
-                        LoadingProgress(
-                            phase: .weights, steps: .init(done: 13, total: 29), moves: 16),
+                        LoadingProgress(phase: .weights, steps: .init(done: 13, total: 29), moves: 16),
                         LoadingProgress(phase: .memory, moves: 33),
-                        LoadingProgress(
-                            phase: .graphs, steps: .init(done: 0, total: 12), moves: 40),
+                        LoadingProgress(phase: .graphs, steps: .init(done: 0, total: 12), moves: 40),
                         LoadingProgress(phase: .warmup, moves: 53),
                         LoadingProgress(phase: .ready, moves: largestCount),
                     ].map { progress in
@@ -146,8 +136,7 @@ extension Sample {
                 nodeReport([
                     ShardReport(
                         shard: ShardID(
-                            group: GroupName(""), generation: Generation(largest),
-                            rank: NodeRank(largestCount)),
+                            group: GroupName(""), generation: Generation(largest), rank: NodeRank(largestCount)),
                         state: .loading, processID: 1, since: WallTime(millisecondsSinceEpoch: 1))
                 ]))),
     ]
@@ -171,8 +160,7 @@ extension Sample {
                             .address(NodeID("node-9"), listed: "10.0.0.9", agreed: "10.0.1.9")
                         ]),
                         .settingsDifference(
-                            [SettingDifference("notify", here: "off", there: "checksum 0a1b2c")],
-                            from: NodeID("node-1")
+                            [SettingDifference("notify", here: "off", there: "checksum 0a1b2c")], from: NodeID("node-1")
                         ), .unusableRows(count: 2, key: "plan", .unreadable), .differingState,
                     ]))),
     ]
@@ -193,9 +181,7 @@ extension Sample {
 
     static let view: [Sample] = [
         Sample("view with the digest of the store", .view(viewWithDigest)),
-        Sample(
-            "view of a limited wait",
-            .view(LeaderView(groups: [limitedWait], reports: [], voters: 3))),
+        Sample("view of a limited wait", .view(LeaderView(groups: [limitedWait], reports: [], voters: 3))),
         Sample(
             "view of a group that the launch gate holds back",
             .view(
@@ -217,9 +203,7 @@ extension Sample {
             .view(
                 LeaderView(
                     groups: [
-                        GroupSummary(
-                            group: GroupName("decode-0"), condition: .degraded,
-                            answers: .yes),
+                        GroupSummary(group: GroupName("decode-0"), condition: .degraded, answers: .yes),
                         GroupSummary(
                             group: GroupName("decode-1"), condition: .backoff,
                             answers: .no, launchAt: WallTime(millisecondsSinceEpoch: 1_000)),
@@ -247,8 +231,7 @@ extension Sample {
             .view(
                 LeaderView(
                     groups: GroupCondition.allCases.map {
-                        GroupSummary(
-                            group: GroupName("decode-0"), condition: $0)
+                        GroupSummary(group: GroupName("decode-0"), condition: $0)
                     },
                     reports: [nodeReport([shard(.ready, process: 4711)]), nodeReport([])],
                     voters: 4))),
@@ -267,9 +250,7 @@ extension Sample {
                     reports: [nodeReport([shard(.ready, process: 4711)]), nodeReport([])]))),
         Sample(
             "reports that have not changed",
-            .reports(
-                ReportChanges(
-                    mark: ReportMark(term: Term(7), number: 3), isWhole: false, reports: []))),
+            .reports(ReportChanges(mark: ReportMark(term: Term(7), number: 3), isWhole: false, reports: []))),
         Sample(
             "report of a node that does not lead",
             .reports(ReportChanges(mark: nil, isWhole: false, reports: [nodeReport([])]))),
@@ -278,9 +259,7 @@ extension Sample {
     static let request: [Sample] = [
         Sample(
             "request to restart a group",
-            .request(
-                RequestID(1), .propose(.restart(GroupName("prefill-0"))),
-                by: "user root")),
+            .request(RequestID(1), .propose(.restart(GroupName("prefill-0"))), by: "user root")),
         Sample(
             "request for the last lines of a log",
             .request(RequestID(largest), .log(shard: "prefill-0.g3.r1", lastLines: 50, from: nil))
@@ -288,25 +267,17 @@ extension Sample {
         Sample(
             "request for a log from an offset",
             .request(RequestID(0), .log(shard: "router.g1.r0", lastLines: 0, from: .max))),
-        Sample(
-            "request for the facts of a node",
-            .request(RequestID(7), .examine(.facts(launchOf: nil)))),
+        Sample("request for the facts of a node", .request(RequestID(7), .examine(.facts(launchOf: nil)))),
         Sample(
             "request for the facts of a node before a launch",
             .request(RequestID(7), .examine(.facts(launchOf: GroupName("decode-0"))))),
-        Sample(
-            "request for a preflight",
-            .request(RequestID(7), .examine(.preflight(launchOf: nil)))),
+        Sample("request for a preflight", .request(RequestID(7), .examine(.preflight(launchOf: nil)))),
         Sample(
             "request for a preflight of a group",
-            .request(
-                RequestID(7),
-                .examine(.preflight(launchOf: GroupName("decode-0"))))),
+            .request(RequestID(7), .examine(.preflight(launchOf: GroupName("decode-0"))))),
         Sample(
             "request for the software of a group",
-            .request(
-                RequestID(7),
-                .examine(.software(launchOf: GroupName("decode-0")), after: LogIndex(9)))),
+            .request(RequestID(7), .examine(.software(launchOf: GroupName("decode-0")), after: LogIndex(9)))),
         Sample(
             "request to kill a shard",
             .request(
@@ -314,9 +285,7 @@ extension Sample {
                 .examine(
                     .inject(
                         .killShard(
-                            ShardID(
-                                group: GroupName("组-0"), generation: Generation(largest),
-                                rank: NodeRank(1))))))),
+                            ShardID(group: GroupName("组-0"), generation: Generation(largest), rank: NodeRank(1))))))),
         Sample(
             "request to freeze a shard",
             .request(
@@ -324,9 +293,7 @@ extension Sample {
                 .examine(
                     .inject(
                         .freezeShard(
-                            ShardID(
-                                group: GroupName("prefill-0"), generation: Generation(3),
-                                rank: .master)))))),
+                            ShardID(group: GroupName("prefill-0"), generation: Generation(3), rank: .master)))))),
         Sample(
             "request to thaw a shard",
             .request(
@@ -334,16 +301,10 @@ extension Sample {
                 .examine(
                     .inject(
                         .thawShard(
-                            ShardID(
-                                group: GroupName("prefill-0"), generation: Generation(3),
-                                rank: .master)))))),
+                            ShardID(group: GroupName("prefill-0"), generation: Generation(3), rank: .master)))))),
         Sample("request to kill an agent", .request(RequestID(4), .examine(.inject(.killAgent)))),
-        Sample(
-            "request to freeze an agent",
-            .request(RequestID(5), .examine(.inject(.freezeAgent(seconds: 10))))),
-        Sample(
-            "request to reach nobody",
-            .request(RequestID(8), .examine(.reach(dials: [], pings: [])))),
+        Sample("request to freeze an agent", .request(RequestID(5), .examine(.inject(.freezeAgent(seconds: 10))))),
+        Sample("request to reach nobody", .request(RequestID(8), .examine(.reach(dials: [], pings: [])))),
         Sample(
             "request to reach others",
             .request(
@@ -351,9 +312,7 @@ extension Sample {
                 .examine(
                     .reach(
                         dials: [
-                            DialTarget(
-                                node: NodeID("node-2"),
-                                endpoint: Endpoint(host: "10.0.0.2", port: 8000))
+                            DialTarget(node: NodeID("node-2"), endpoint: Endpoint(host: "10.0.0.2", port: 8000))
                         ],
                         pings: [
                             PingTarget(die: 15, node: NodeID("node-3"), address: "192.3.3.184")
@@ -363,18 +322,11 @@ extension Sample {
     static let answer: [Sample] = [
         Sample("answer: accepted", .answer(RequestID(1), .accepted(.admit(NodeID("node-5"))))),
         Sample(
-            "answer: an unknown name",
-            .answer(RequestID(2), .refused(.unknownName(.group, "x", known: ["decode-0"])))),
-        Sample(
-            "answer: timed out",
-            .answer(RequestID(4), .refused(.noAnswer(NodeID("node-2"), isOrder: true)))),
+            "answer: an unknown name", .answer(RequestID(2), .refused(.unknownName(.group, "x", known: ["decode-0"])))),
+        Sample("answer: timed out", .answer(RequestID(4), .refused(.noAnswer(NodeID("node-2"), isOrder: true)))),
         Sample("answer: an empty log", .answer(RequestID(5), .log(text: "", next: 0))),
-        Sample(
-            "answer: a log of two lines",
-            .answer(RequestID(6), .log(text: "加载中…\nready\n", next: .max))),
-        Sample(
-            "answer: a document",
-            .answer(RequestID(7), .document(Document(["wall_ms": 1_795_547_128_120])))),
+        Sample("answer: a log of two lines", .answer(RequestID(6), .log(text: "加载中…\nready\n", next: .max))),
+        Sample("answer: a document", .answer(RequestID(7), .document(Document(["wall_ms": 1_795_547_128_120])))),
     ]
 
     static let time = WallTime(millisecondsSinceEpoch: 1_795_547_128_120)

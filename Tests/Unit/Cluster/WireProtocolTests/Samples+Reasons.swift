@@ -11,15 +11,12 @@ import WireProtocol
 
 private let (node, spare) = (NodeID("n2"), NodeID("n5"))
 private let (prefill, decode) = (GroupName("prefill-0"), GroupName("decode-0"))
-private let (master, second) = (
-    RankPlace(.master, on: NodeID("n1")), RankPlace(NodeRank(1), on: node)
-)
+private let (master, second) = (RankPlace(.master, on: NodeID("n1")), RankPlace(NodeRank(1), on: node))
 private let minute = Duration.seconds(60)
 private let weights = LoadingProgress(phase: .weights, steps: .init(done: 3, total: 9), moves: 4)
 private let scheduler = SchedulerID("TP19", die: 3)
 private let stopped = BlockedProcesses(stopped: [.init(77)])
-private let stuck = BlockedProcesses(
-    inKernel: (1...4).map { .init($0, scheduler: SchedulerID("TP\($0)")) })
+private let stuck = BlockedProcesses(inKernel: (1...4).map { .init($0, scheduler: SchedulerID("TP\($0)")) })
 private let crash = RankProblem(second, .exited, .exited(.code(1)))
 private let silence = RankProblem(master, .ready, .probesFail(for: minute, .failing("timed out")))
 private let crashText = "rank 1 on n2 ended: exit code 1"
@@ -29,8 +26,7 @@ private let shardReasons: [(ShardReason?, String)] = [
     (.portInUse(Endpoint(host: "10.0.0.1", port: 8000), "is held"), "10.0.0.1:8000 is held"),
     (
         .notAllowed(.unlisted("/w", in: .directories, on: node)),
-        "the file of n2 does not allow `/w`. Add it to "
-            + "`allow.directories` in the files of all nodes"
+        "the file of n2 does not allow `/w`. Add it to " + "`allow.directories` in the files of all nodes"
     ),
     (.notAllowed(.invalidProfile(name: "p", error: "e")), "the profile p cannot be read: e"),
     (
@@ -66,16 +62,16 @@ private let shardReasons: [(ShardReason?, String)] = [
     (stopped.map(ShardReason.blocked), "the main process (process 77) is stopped (state T)"),
     (
         stuck.map(ShardReason.blocked),
-        "scheduler TP1 (process 1), scheduler TP2 (process 2), scheduler TP3 (process 3) and 1 more are stuck in the kernel (state D)"
+        """
+        scheduler TP1 (process 1), scheduler TP2 (process 2), \
+        scheduler TP3 (process 3) and 1 more are stuck in the kernel (state D)
+        """
     ),
     (
         .broken(.schedulersLost([scheduler, SchedulerID("TP2")], running: 14, expected: 16)),
         "has lost schedulers TP19 (die 3), TP2; 14 of 16 run"
     ),
-    (
-        .broken(.unkillable(processIDs: [7, 8])),
-        "still has processes 7, 8, which SIGKILL cannot end"
-    ),
+    (.broken(.unkillable(processIDs: [7, 8])), "still has processes 7, 8, which SIGKILL cannot end"),
     (
         .exited(.signal(9), after: .schedulersLost([scheduler], running: 15, expected: 16)),
         "killed by signal 9 (SIGKILL), after it has lost scheduler TP19 (die 3); 15 of 16 run"
@@ -91,17 +87,22 @@ private let endReasons: [(EndReason, String)] = [
         "\(crashText); the agent of n1 (rank 0) is out of reach for 60 s"
     ),
     (
-        .rankFailed(
-            RankProblem(second, .loading, stopped.map(ShardReason.blocked)), silentRank: silence),
+        .rankFailed(RankProblem(second, .loading, stopped.map(ShardReason.blocked)), silentRank: silence),
         "rank 1 on n2: the main process (process 77) is stopped (state T); \(silenceText)"
     ),
     (
         .loadStalled(second, weights, nil, for: minute),
-        "rank 1 on n2 is stuck while loading: weights 3/9, and no rank has made progress for 60 s (`timing.load_stall` sets the limit)"
+        """
+        rank 1 on n2 is stuck while loading: weights 3/9, \
+        and no rank has made progress for 60 s (`timing.load_stall` sets the limit)
+        """
     ),
     (
         .loadStalled(second, nil, stopped, for: minute),
-        "rank 1 on n2: the main process (process 77) is stopped (state T), and no rank has made progress for 60 s (`timing.load_stall` sets the limit)"
+        """
+        rank 1 on n2: the main process (process 77) is stopped (state T), \
+        and no rank has made progress for 60 s (`timing.load_stall` sets the limit)
+        """
     ),
     (
         .accused(master, seen: .rankFailed(crash)),
@@ -130,10 +131,7 @@ private let endReasons: [(EndReason, String)] = [
         .storeLost(owner: prefill, ended: Generation(1)),
         "shares the transfer store of prefill-0, whose generation 1 ended"
     ),
-    (
-        .storeLost(owner: GroupName("store"), ended: nil),
-        "shares the transfer store, which has lost its content"
-    ),
+    (.storeLost(owner: GroupName("store"), ended: nil), "shares the transfer store, which has lost its content"),
 ]
 
 private let evidences: [(CanaryFinding.Evidence, String)] = [
@@ -164,22 +162,13 @@ private let adoptions: [(AdoptionWait, String)] = [
         "for n2, n5: decode-0 generation 4 runs, its launch was lost when nodes lost their state, "
             + "and not all of its ranks are found"
     ),
-    (
-        .storeOwner(prefill),
-        "for prefill-0 to be taken over first, which has the transfer store of decode-0"
-    ),
+    (.storeOwner(prefill), "for prefill-0 to be taken over first, which has the transfer store of decode-0"),
     (.placement, "for a plan with decode-0 generation 4 where it runs"),
-    (
-        .agreement,
-        "for decode-0 generation 4 to be taken over, whose launch was lost when nodes lost their state"
-    ),
+    (.agreement, "for decode-0 generation 4 to be taken over, whose launch was lost when nodes lost their state"),
 ]
 
 private let takeovers: [(Takeover, String)] = [
-    (
-        .successor(RankPlace(NodeRank(1), on: spare), at: Sample.time),
-        "n5 takes rank 1 at 2026-11-24T19:05:28Z"
-    ),
+    (.successor(RankPlace(NodeRank(1), on: spare), at: Sample.time), "n5 takes rank 1 at 2026-11-24T19:05:28Z"),
 
     (.noSpare([]), "no other node can take it: every other node holds a rank"),
     (
@@ -221,13 +210,13 @@ private let waits: [(GroupWait, String)] = [
             + "change the ports or the step of the role in the profile"
     ),
 
-    (
-        .decodeTimeout(minute),
-        "until decode has noticed that the previous generation is gone, 60 s after its end"
-    ),
+    (.decodeTimeout(minute), "until decode has noticed that the previous generation is gone, 60 s after its end"),
     (
         .store(owner: prefill, isStopped: true),
-        "for prefill-0 to start first, because MemFabric may need its transfer store; prefill-0 is stopped by the operator"
+        """
+        for prefill-0 to start first, because MemFabric may need its transfer store; \
+        prefill-0 is stopped by the operator
+        """
     ),
     (.store(owner: GroupName("store"), isStopped: false), "for the transfer store"),
     (.storeSharer(decode), "for decode-0 to end, which shares its transfer store"),
@@ -241,16 +230,10 @@ private let waits: [(GroupWait, String)] = [
     (.turn(of: prefill), "prefill-0 comes before it"),
     (.service(of: prefill), "until prefill-0 serves"),
     (.router(GroupName("router")), "until router has changed its workers"),
-    (
-        .interruption,
-        "for free nodes, because it would interrupt the service now"
-    ),
+    (.interruption, "for free nodes, because it would interrupt the service now"),
     (.spare, "for a node that can take its rank"),
     (.admission, "for a test request with a partner of its revision"),
-    (
-        .steadiness(of: GroupName("prefill-0")),
-        "until prefill-0 has served for `return_hold` after its failure"
-    ),
+    (.steadiness(of: GroupName("prefill-0")), "until prefill-0 has served for `return_hold` after its failure"),
     (.lent(to: GroupName("decode-0")), "for the nodes that it has lent to the change of decode-0"),
 ]
 
@@ -269,18 +252,12 @@ private let groupReasons: [(GroupReason, String)] = [
         .backoff(.retry(failedStarts: 1, budget: 5), lastEnd: .planChanged),
         "failed start 1 of 5. The last end was not a failure: the plan has changed"
     ),
-    (
-        .backoff(.otherNode(than: NodeID("node-2"), isRepeated: true), lastEnd: nil),
-        "repeated failures on node-2"
-    ),
+    (.backoff(.otherNode(than: NodeID("node-2"), isRepeated: true), lastEnd: nil), "repeated failures on node-2"),
     (
         .backoff(.noOtherNode(than: NodeID("node-2"), isRepeated: false), lastEnd: nil),
         "a failure that cannot heal on node-2, and no other node can take its rank"
     ),
-    (
-        .backoff(.again(failedStarts: 7), lastEnd: nil),
-        "failed start 7 of a revision that has served"
-    ),
+    (.backoff(.again(failedStarts: 7), lastEnd: nil), "failed start 7 of a revision that has served"),
     (.backoff(.cannotHeal, lastEnd: nil), "a failure that cannot heal"),
     (.backoff(.repeated, lastEnd: nil), "the same failure at two starts"),
     (
@@ -289,12 +266,13 @@ private let groupReasons: [(GroupReason, String)] = [
     ),
     (
         .stalled(second, nil),
-        "no rank has made progress for half of `timing.load_stall`; the group waits for rank 1 on n2 (no progress reported)"
+        """
+        no rank has made progress for half of `timing.load_stall`; \
+        the group waits for rank 1 on n2 (no progress reported)
+        """
     ),
     (
-        .rank(
-            RankProblem(
-                second, .waiting, .portInUse(Endpoint(host: "10.0.0.1", port: 8000), "is held"))),
+        .rank(RankProblem(second, .waiting, .portInUse(Endpoint(host: "10.0.0.1", port: 8000), "is held"))),
         "rank 1 on n2 waits: 10.0.0.1:8000 is held"
     ),
     (.rank(crash, silentRank: silence), "\(crashText); \(silenceText)"),
@@ -302,18 +280,12 @@ private let groupReasons: [(GroupReason, String)] = [
         .agentsAbsent([node], master: silence.reason),
         "the agent of n2 is out of reach; rank 0 has not answered for 60 s: timed out"
     ),
-    (
-        .nodeAbsent(node, .probing),
-        "n2 is out of reach, and the engine is being probed; the group waits for the node"
-    ),
+    (.nodeAbsent(node, .probing), "n2 is out of reach, and the engine is being probed; the group waits for the node"),
     (
         .nodeAbsent(node, .engineSilent),
         "n2 is out of reach, and the engine does not answer; the group waits for the node"
     ),
-    (
-        .nodeAbsent(node, .hostSilent),
-        "n2 does not answer while the engine loads; the group waits for the node"
-    ),
+    (.nodeAbsent(node, .hostSilent), "n2 does not answer while the engine loads; the group waits for the node"),
     (
         .nodeAbsent(node, .loadProgress),
         "the agent of n2 is gone, but its host answers; the group waits for the load while it makes progress"
@@ -325,12 +297,13 @@ private let groupReasons: [(GroupReason, String)] = [
                 route: [decode], rank: 3, .wrongText("!!", expected: ["red", "dog", "tree"]),
                 .alone,
                 since: epoch), isEjected: true),
-        "it gets no requests until it passes its tests: test requests through decode-0 (DP rank 3) get the wrong text \"!!\" in place of \"red dog tree\""
+        """
+        it gets no requests until it passes its tests: \
+        test requests through decode-0 (DP rank 3) get the wrong text \"!!\" in place of \"red dog tree\"
+        """
     ),
     (
-        .failsTests(
-            CanaryFinding(route: [decode], .slow(factor: 5), .alone, since: epoch), isEjected: false
-        ),
+        .failsTests(CanaryFinding(route: [decode], .slow(factor: 5), .alone, since: epoch), isEjected: false),
         "the passes of decode-0 take 5 times as long as those of its peers, for the same work"
     ),
     (.collectingEnds, "a rank has ended; the others are being checked"),
@@ -345,8 +318,7 @@ private let sentences: [(reason: GroupReason, text: String)] = {
     all += adoptions.map { (.waits(.lostLaunch(decode, Generation(4), $0)), $1) }
     all += takeovers.map { (.waits(.absentRank(second, $0)), "for n2, which holds rank 1; \($1)") }
     for (evidence, text) in evidences {
-        let finding = CanaryFinding(
-            route: [prefill, decode], .error(decode, "HTTP 500"), evidence, since: epoch)
+        let finding = CanaryFinding(route: [prefill, decode], .error(decode, "HTTP 500"), evidence, since: epoch)
         let head = "test requests through prefill-0 and decode-0 fail (decode-0: HTTP 500)"
         all.append((.ending(.canaryFailed(master, finding)), head + text))
     }
@@ -374,9 +346,7 @@ extension Sample {
         Sample("result of a test request", .tested(testResult)),
         Sample("reason without data", message(with: .collectingEnds)),
         Sample("reason with a duration", message(with: .waits(.decodeTimeout(minute)))),
-        Sample(
-            "reason with other reasons",
-            message(with: .backoff(.served, lastEnd: .rankFailed(crash)))),
+        Sample("reason with other reasons", message(with: .backoff(.served, lastEnd: .rankFailed(crash)))),
     ]
 }
 
@@ -387,15 +357,12 @@ extension Sample {
 
     @Test func `every reason arrives unchanged`() throws {
         for (reason, text) in sentences {
-            #expect(
-                try WireMessage(frame: message(with: reason).frame) == message(with: reason),
-                "\(text)")
+            #expect(try WireMessage(frame: message(with: reason).frame) == message(with: reason), "\(text)")
         }
     }
 
     @Test func `the deepest reason fits into a frame`() throws {
-        let lost = ShardReason.exited(
-            .signal(9), after: .schedulersLost([scheduler], running: 1, expected: 2))
+        let lost = ShardReason.exited(.signal(9), after: .schedulersLost([scheduler], running: 1, expected: 2))
         let end = EndReason.accused(master, seen: .rankFailed(RankProblem(second, .exited, lost)))
         let sent = message(with: .backoff(.served, lastEnd: end))
         #expect(try WireMessage(frame: sent.frame) == sent)
@@ -412,15 +379,13 @@ extension Sample {
     @Test func `the reasons that a node reports cannot make a transaction large`() throws {
         let long = String(repeating: "🙂", count: 30_000)
         let lost = Array(repeating: SchedulerID(String(long.prefix(200))), count: 1000)
-        let sent = ShardReason.exited(
-            .notStarted(long), after: .schedulersLost(lost, running: 0, expected: 0))
+        let sent = ShardReason.exited(.notStarted(long), after: .schedulersLost(lost, running: 0, expected: 0))
         #expect(try ShardReason(decoding: sent.encoded).encoded.count < 150_000)
     }
 
     @Test func `a long text and a huge number in a reason are cut`() throws {
         let sent = ShardReason.exited(
-            .notStarted(String(repeating: "x", count: 30_000)),
-            after: .schedulersLost([], running: .max, expected: 0))
+            .notStarted(String(repeating: "x", count: 30_000)), after: .schedulersLost([], running: .max, expected: 0))
         guard
             case .exited(.notStarted(let text), .schedulersLost(_, let running, _)?) =
                 try ShardReason(decoding: sent.encoded)

@@ -7,8 +7,7 @@ import WireProtocol
 
 extension Sample {
     static let first = ConfiguredNode(node: NodeID("node-1"), address: "10.0.0.1")
-    static let second = ConfiguredNode(
-        node: NodeID("节点-2"), address: "fd00::2", superPod: "super-pod-1")
+    static let second = ConfiguredNode(node: NodeID("节点-2"), address: "fd00::2", superPod: "super-pod-1")
 
     static let key = NodeKey(String(repeating: "0f", count: 32))
     static let token = {
@@ -35,18 +34,13 @@ extension Sample {
             "log summary without a cluster",
             .logSummary(
                 LogSummary(
-                    cluster: nil, lastTerm: .zero, lastIndex: .zero, disk: DiskID(.max),
-                    voterCount: 3, leader: nil))),
+                    cluster: nil, lastTerm: .zero, lastIndex: .zero, disk: DiskID(.max), voterCount: 3, leader: nil))),
     ]
 
     static let roster: [Sample] =
         [
-            Sample(
-                "roster that is not agreed on",
-                .roster(RosterUpdate(serial: 0, nodes: [], fences: []))),
-            Sample(
-                "roster of two nodes",
-                .roster(RosterUpdate(serial: largest, nodes: [first, second], fences: []))),
+            Sample("roster that is not agreed on", .roster(RosterUpdate(serial: 0, nodes: [], fences: []))),
+            Sample("roster of two nodes", .roster(RosterUpdate(serial: largest, nodes: [first, second], fences: []))),
             Sample(
                 "roster for a node that was removed",
                 .roster(
@@ -67,7 +61,6 @@ extension Sample {
             Sample("invite a node", order: .members(.invite(second, token))),
             Sample("revoke a node", order: .members(.revoke(first.node))),
             Sample("withdraw a token", order: .members(.uninvite(second.node))),
-            Sample(
-                "answer: unsafe", .answer(RequestID(2), .refused(.state(.lastNode(first.node))))),
+            Sample("answer: unsafe", .answer(RequestID(2), .refused(.state(.lastNode(first.node))))),
         ]
 }

@@ -46,8 +46,7 @@ extension Sample {
         var profile = profile
         if engine == .sglang { profile.store?.process = .owner }
         var deployment = Deployment(
-            profile: profile, modelPath: "/data/GLM-5.1", engine: engine,
-            policy: policy(for: engine))
+            profile: profile, modelPath: "/data/GLM-5.1", engine: engine, policy: policy(for: engine))
         if engine == .sglang { deployment.endpoint = .floating(endpoint("10.0.0.100", 8000)) }
         if engine == .rehearsal {
             (deployment.endpoint, deployment.fallbacks) = (.balancer(port: 8000), [profile])
@@ -101,8 +100,7 @@ extension Sample {
     }
 
     private static let failure = EndCause(
-        .rankFailed(
-            RankProblem(RankPlace(NodeRank(1), on: NodeID("node-2")), .exited, .exited(.signal(9)))),
+        .rankFailed(RankProblem(RankPlace(NodeRank(1), on: NodeID("node-2")), .exited, .exited(.signal(9)))),
         logTail: ["loading shard 7", "显存不足"])
 
     private static let diagnosis = FailureDiagnosis(
@@ -137,11 +135,8 @@ extension Sample {
         Sample("apply a command", order: .apply(deployment(.command(["sh", "-c", ""])))),
         Sample(
             "apply an image",
-            order: .apply(
-                deployment(
-                    .container(ContainerImage(name: "a", dockerOptions: ["-t"], mounts: ["/b"]))))),
-        Sample(
-            "scale", order: .scale([RoleCount(.prefill, groups: 3)], Strategy(mayBorrow: false))),
+            order: .apply(deployment(.container(ContainerImage(name: "a", dockerOptions: ["-t"], mounts: ["/b"]))))),
+        Sample("scale", order: .scale([RoleCount(.prefill, groups: 3)], Strategy(mayBorrow: false))),
         Sample("stop everything", order: .stop(nil)),
         Sample("stop a group", order: .stop(decode.name, .atOnce)),
         Sample("start everything", order: .start(nil)),
@@ -169,35 +164,22 @@ extension Sample {
     static let states: [(name: String, state: ReplicatedState)] = [
         ("a stopped deployment", changed { $0.isWanted = false }),
         ("a plan", changed { $0.plan = plan(4) }),
-        (
-            "an election",
-            changed { $0.elected(node, term: 7, unasked: [NodeID("节点-3")], Stamp(time)) }
-        ),
+        ("an election", changed { $0.elected(node, term: 7, unasked: [NodeID("节点-3")], Stamp(time)) }),
         ("the present nodes", changed { $0.present = [first.node, node] }),
         ("a roster", changed { $0.roster = members }),
         ("a revision", changed { $0.revisions = [revision(10, by: .order(requester))] }),
         ("two groups", changed { $0.groups = [failedGroup, GroupRecord(name: router.name)] }),
         ("every stage", changed { $0.instances = instances }),
-        (
-            "a taint",
-            changed { $0.taint(node, .failures(of: decode.name), at: time, for: .seconds(60)) }
-        ),
-        (
-            "a restart",
-            changed { $0.restartHistory = RestartHistory(records: [restart], tallies: [tally]) }
-        ),
+        ("a taint", changed { $0.taint(node, .failures(of: decode.name), at: time, for: .seconds(60)) }),
+        ("a restart", changed { $0.restartHistory = RestartHistory(records: [restart], tallies: [tally]) }),
         ("the full service", changed { $0.service.current = Service(.full) }),
-        (
-            "a reduced service",
-            changed { $0.service.current = Service(.reduced, because: .noNodes) }
-        ),
+        ("a reduced service", changed { $0.service.current = Service(.reduced, because: .noNodes) }),
         ("an outage", changed { $0.service = outage }),
         ("a maintenance", changed { $0.maintenance = maintenance }),
         (
             "a pause",
             changed {
-                $0.pause = Pause(
-                    since: WallTime(millisecondsSinceEpoch: 1), until: nil, askedBy: nil)
+                $0.pause = Pause(since: WallTime(millisecondsSinceEpoch: 1), until: nil, askedBy: nil)
             }
         ),
         ("a failed return", changed { $0.fallback.failedReturns = 1 }),
@@ -208,8 +190,7 @@ extension Sample {
             Sample(
                 "transaction that writes and deletes",
                 transaction: Transaction(
-                    basedOn: largest,
-                    writes: [Write("wanted", true.encoded), Write("taint/node-2 order", nil)])),
+                    basedOn: largest, writes: [Write("wanted", true.encoded), Write("taint/node-2 order", nil)])),
             Sample("transaction without writes", transaction: Transaction(basedOn: 0, writes: [])),
         ]
         + states.map {
@@ -231,8 +212,7 @@ extension Sample {
             Roster.Entry(ConfiguredNode(node: node, address: "fd00::2"), mayVote: false),
         ]
         entries[0].credential = Credential(key: key, token: token)
-        var departure = Roster.Departure(
-            ConfiguredNode(node: NodeID("node-3"), address: "10.0.0.3"), serial: 6)
+        var departure = Roster.Departure(ConfiguredNode(node: NodeID("node-3"), address: "10.0.0.3"), serial: 6)
         departure.credential = Credential(isRevoked: true)
         return Roster(serial: 7, entries: entries, departures: [departure])
     }
@@ -246,20 +226,15 @@ extension Sample {
 
     private static var failedGroup: GroupRecord {
         var record = GroupRecord(name: decode.name)
-        (record.generation, record.lastGeneration, record.lastEnd) = (
-            generation, generation.next, failure.reason
-        )
+        (record.generation, record.lastGeneration, record.lastEnd) = (generation, generation.next, failure.reason)
         (record.needsTest, record.isGivenUp, record.failures, record.restarts) = (true, true, 1, 2)
-        record.series.add(
-            .init(diagnosedFailure, on: decode.nodes, isStart: true, at: time), isEngine: true)
-        record.lastFailure = GroupFailure(
-            generation: generation, cause: failure, time: time, amendments: 1)
+        record.series.add(.init(diagnosedFailure, on: decode.nodes, isStart: true, at: time), isEngine: true)
+        record.lastFailure = GroupFailure(generation: generation, cause: failure, time: time, amendments: 1)
         (record.lastLoad, record.formerCluster) = (.seconds(361), ClusterNumber(.max))
         return record
     }
 
-    private static let ejection = CanaryFinding(
-        route: [decode.name], rank: 1, .timeout, .frozen, since: time)
+    private static let ejection = CanaryFinding(route: [decode.name], rank: 1, .timeout, .frozen, since: time)
 
     private static var instances: [Instance] {
         let stages: [Stage] = [
@@ -273,11 +248,8 @@ extension Sample {
         }
         (instances[3].restartOrder, instances[3].retirement) = (Strategy(), Replacement(.restarted))
         (instances[3].workers, instances[3].sglang) = ([PlannedWorker(prefill)], Version("0.5.20"))
-        (instances[3].launchedAt, instances[3].servesSince, instances[3].storeGeneration) = (
-            time, time, generation
-        )
-        instances[3].pairing = Pairing(
-            rule: TransferRule(memfabric), partners: [prefill.name], decodeRanks: 32)
+        (instances[3].launchedAt, instances[3].servesSince, instances[3].storeGeneration) = (time, time, generation)
+        instances[3].pairing = Pairing(rule: TransferRule(memfabric), partners: [prefill.name], decodeRanks: 32)
         instances[3].ejections = 2
         return instances
     }
@@ -348,9 +320,7 @@ extension Sample {
 extension Sample {
     fileprivate static var maintenance: Maintenance {
         var maintenance = Maintenance(id: "0a1b2c3d-7", nodes: [node])
-        (maintenance.turns, maintenance.stopped) = (
-            [.init(of: node, in: ReplicatedState())], [GroupName("decode-0")]
-        )
+        (maintenance.turns, maintenance.stopped) = ([.init(of: node, in: ReplicatedState())], [GroupName("decode-0")])
         return maintenance
     }
 }

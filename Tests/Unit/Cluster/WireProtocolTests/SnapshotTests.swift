@@ -35,9 +35,7 @@ import WireProtocol
         #expect(state.events.count > 100, "seed \(seed): too little happened")
     }
 
-    private static func change(
-        _ state: inout ReplicatedState, _ stamp: Stamp, using generator: inout SeededGenerator
-    ) {
+    private static func change(_ state: inout ReplicatedState, _ stamp: Stamp, using generator: inout SeededGenerator) {
         let number = Int.random(in: 0..<5, using: &generator)
         let node = NodeID("node-\(number)")
         let group = Assignment(

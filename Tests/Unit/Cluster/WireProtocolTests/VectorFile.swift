@@ -19,8 +19,7 @@ struct VectorFile {
 
     let path: String
 
-    private static let root = #filePath.split(separator: "/Tests/").dropLast()
-        .joined(separator: "/Tests/")
+    private static let root = #filePath.split(separator: "/Tests/").dropLast().joined(separator: "/Tests/")
 
     init(_ name: String) { path = "\(Self.root)/Protocols/vectors/wire/\(name).json" }
 
@@ -65,7 +64,6 @@ struct VectorFile {
 extension Sample {
     func vector() throws -> VectorFile.Vector {
         VectorFile.Vector(
-            name: name, rule: rule, diagnostic: try CBORValue(decoding: bytes).description,
-            hex: hexadecimal(bytes))
+            name: name, rule: rule, diagnostic: try CBORValue(decoding: bytes).description, hex: hexadecimal(bytes))
     }
 }

@@ -21,9 +21,7 @@ import WireProtocol
         }
     }
 
-    @Test(arguments: Sample.all) func `every sample is decoded to the same value`(sample: Sample)
-        throws
-    {
+    @Test(arguments: Sample.all) func `every sample is decoded to the same value`(sample: Sample) throws {
         #expect(try sample.read(sample.bytes) == sample.value)
     }
 
@@ -50,9 +48,7 @@ import WireProtocol
         ) { try WireMessage(frame: frame(.unsigned(1), .unsigned(1), .null)) }
     }
 
-    @Test(arguments: [UInt64(0), 16, .max]) func `a message of an unknown kind is refused`(
-        kind: UInt64
-    ) {
+    @Test(arguments: [UInt64(0), 16, .max]) func `a message of an unknown kind is refused`(kind: UInt64) {
         #expect(throws: CBORError.self) {
             try WireMessage(frame: frame(.unsigned(2), .unsigned(kind), .array([])))
         }
@@ -77,12 +73,10 @@ import WireProtocol
         }
     }
 
-    @Test(arguments: Sample.all) func `every missing element causes an error`(sample: Sample) throws
-    {
+    @Test(arguments: Sample.all) func `every missing element causes an error`(sample: Sample) throws {
         for shorter in shortened(try CBORValue(decoding: sample.bytes)) {
             // An array of values of the same kind may be shorter.
-            guard let bytes = try? sample.read(shorter.encoded).bytes, bytes != shorter.encoded
-            else { continue }
+            guard let bytes = try? sample.read(shorter.encoded).bytes, bytes != shorter.encoded else { continue }
             // A record may lack only a field that was added later. That is then null, or an empty credential.
             #expect([1, 4].contains(bytes.count - shorter.encoded.count), "\(shorter)")
             #expect(shortened(try CBORValue(decoding: bytes)).contains(shorter), "\(shorter)")

@@ -17,9 +17,7 @@ import Testing
                     name: "stop", summary: "stops",
                     positionals: [PositionalSpec("GROUP", optional: true, "the group")]),
                 CommandSpec(name: "profiles", summary: "lists", options: [.json]),
-                CommandSpec(
-                    name: "profiles show", summary: "shows",
-                    positionals: [PositionalSpec("NAME", "the name")]),
+                CommandSpec(name: "profiles show", summary: "shows", positionals: [PositionalSpec("NAME", "the name")]),
             ]
         ],
         hidden: [CommandSpec(name: "shim", summary: "hidden", takesAnything: true)],
@@ -79,10 +77,7 @@ import Testing
 
     @Test(arguments: [
         ("log x", "there is no command \"log\"; did you mean \"logs\"?"),
-        (
-            "profiles shwo a",
-            "there is no command \"profiles shwo\"; did you mean \"profiles show\"?"
-        ),
+        ("profiles shwo a", "there is no command \"profiles shwo\"; did you mean \"profiles show\"?"),
         ("logs --folow x", "there is no option --folow; did you mean \"--follow\"?"),
         ("logs --follow=1 x", "--follow takes no value"),
         ("logs x --socket", "--socket needs a value: --socket PATH"),

@@ -10,10 +10,8 @@ import Testing
     private static let shared = "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms"
 
     @Test(arguments: ["", "--profile "])
-    func `a dry run prints the corrected command and the reason of each correction`(option: String)
-    {
-        let (code, printed) = runLine(
-            "bench \(option)\(rehearsedByDefault) --dry-run --model /data/glm-5.1")
+    func `a dry run prints the corrected command and the reason of each correction`(option: String) {
+        let (code, printed) = runLine("bench \(option)\(rehearsedByDefault) --dry-run --model /data/glm-5.1")
         #expect(code == .success, "\(printed.complaints)")
         let lines = printed.out.split(separator: "\n").map(String.init)
         #expect(
@@ -29,8 +27,7 @@ import Testing
     }
 
     @Test func `a dry run without an agent leaves unknown values open`() throws {
-        let (code, printed) = runLine(
-            "bench glm-5.1-w4a8-16p-in3k5-out1k5-50ms --dry-run --json")
+        let (code, printed) = runLine("bench glm-5.1-w4a8-16p-in3k5-out1k5-50ms --dry-run --json")
         #expect(code == .success)
         let json = try JSONValue(parsing: printed.out)
         let argv = json["argv"]?.arrayValue ?? []

@@ -42,27 +42,19 @@ import Testing
 
     @Test func `each deployment is judged by the target of its own profile`() throws {
         let measured = LatencySummary(mean: 30, median: 1, p99: 1)
-        let fast = BenchmarkOutcome(
-            measured, of: try profile("in64k-out1k-20ms"), refusal: nil)
-        let slow = BenchmarkOutcome(
-            measured, of: try profile("1p1d-32p-in64k-out1k-50ms"), refusal: nil)
+        let fast = BenchmarkOutcome(measured, of: try profile("in64k-out1k-20ms"), refusal: nil)
+        let slow = BenchmarkOutcome(measured, of: try profile("1p1d-32p-in64k-out1k-50ms"), refusal: nil)
         #expect(fast == .missed(measured: 30, target: 20))
         #expect(slow == .met(measured: 30, target: 50))
         let equal = LatencySummary(mean: 20, median: 1, p99: 1)
-        #expect(
-            BenchmarkOutcome(equal, of: try profile("in64k-out1k-20ms"), refusal: nil).word
-                == "met")
+        #expect(BenchmarkOutcome(equal, of: try profile("in64k-out1k-20ms"), refusal: nil).word == "met")
     }
 
-    @Test func `a refused comparison is not judged, but the target is still shown`()
-        throws
-    {
+    @Test func `a refused comparison is not judged, but the target is still shown`() throws {
         let outcome = BenchmarkOutcome(
             LatencySummary(mean: 1, median: 1, p99: 1), of: try profile("in64k-out1k-20ms"),
             refusal: "rehearsal: figures say nothing about NPUs")
-        #expect(
-            outcome.sentence
-                == "rehearsal: figures say nothing about NPUs; target (20 ms) not judged")
+        #expect(outcome.sentence == "rehearsal: figures say nothing about NPUs; target (20 ms) not judged")
         #expect(outcome.word == "not judged")
     }
 

@@ -10,8 +10,7 @@ import Testing
 @Suite struct CheckCommandTests {
     /// Checks the file of one node at 127.0.0.1 whose profile needs two nodes.
     private func check(
-        _ more: String, command: String = "check", secretMode: UInt16 = 0o600,
-        controlSocket: String = "agent.sock"
+        _ more: String, command: String = "check", secretMode: UInt16 = 0o600, controlSocket: String = "agent.sock"
     ) throws -> (ExitCode, Printed) {
         let directory = try TemporaryDirectory()
         let file = "\(directory.path)/agent.yaml"
@@ -36,12 +35,9 @@ import Testing
     @Test func `a correct file is accepted, and the output describes this node`() throws {
         let (code, printed) = try check("engine: {command: [/bin/true]}")
         #expect(code == .success, "\(printed.complaints)")
-        #expect(
-            printed.out.contains("is right: 127.0.0.1 of cluster glm at 127.0.0.1 (lo), 2 nodes"))
-        #expect(
-            printed.complaints.contains("agent.yaml:5:13: model_path: /nonexistent/weights: No"))
-        let json = try JSONValue(
-            parsing: try check("engine: rehearsal", command: "check --json").1.out)
+        #expect(printed.out.contains("is right: 127.0.0.1 of cluster glm at 127.0.0.1 (lo), 2 nodes"))
+        #expect(printed.complaints.contains("agent.yaml:5:13: model_path: /nonexistent/weights: No"))
+        let json = try JSONValue(parsing: try check("engine: rehearsal", command: "check --json").1.out)
         #expect(json["valid"] == true && json["node"] == "127.0.0.1" && json["interface"] == "lo")
     }
 
@@ -52,15 +48,11 @@ import Testing
             ("engine: {command: [/proc/version]}", "engine: /proc/version is not executable"),
             ("engine: {command: [no-such-program]}", "there is no program \"no-such-program\""),
             ("interface: eth9~", "interface: expected the name of a network interface"),
-            (
-                "interface: wlan77",
-                "agent.yaml:8:12: interface: this host has no interface \"wlan77\""
-            ),
+            ("interface: wlan77", "agent.yaml:8:12: interface: this host has no interface \"wlan77\""),
             ("node: 10.255.255.2", "agent.yaml:8:7: node: no interface of this host has"),
             (
                 "interface: lo\nnode: 10.255.255.2",
-                "node: this host does not have the "
-                    + "address 10.255.255.2 of 10.255.255.2; correct `nodes`"
+                "node: this host does not have the " + "address 10.255.255.2 of 10.255.255.2; correct `nodes`"
             ),
         ])
     func `a file that cannot work is refused with the line of the mistake`(
@@ -90,9 +82,7 @@ import Testing
         #expect(printed.complaints.contains("127.0.0.1:\(port) is held by process \(getpid())"))
     }
 
-    @Test func `run does not start if a port is in use, and does not create nested directories`()
-        throws
-    {
+    @Test func `run does not start if a port is in use, and does not create nested directories`() throws {
         let loop = try Loop()
         defer { loop.close() }
         let holder = try StreamListener(loop, on: Endpoint(host: "127.0.0.1", port: 0)) {
@@ -100,21 +90,17 @@ import Testing
         }
         defer { holder.close() }
         let port = try #require(holder.endpoint?.port)
-        let (code, printed) = try check(
-            "engine: rehearsal\nhttp_listen: 127.0.0.1:\(port)", command: "run")
+        let (code, printed) = try check("engine: rehearsal\nhttp_listen: 127.0.0.1:\(port)", command: "run")
         #expect(code == .failure)
         #expect(printed.complaints.contains("127.0.0.1:\(port) is held by process \(getpid())"))
         #expect(printed.complaints.contains("another `http_listen`"))
 
         let directory = try TemporaryDirectory()
         let (refused, told) = try check(
-            "engine: rehearsal", command: "run",
-            controlSocket: "\(directory.path)/deep/deeper/agent.sock")
+            "engine: rehearsal", command: "run", controlSocket: "\(directory.path)/deep/deeper/agent.sock")
         #expect(refused == .failure)
-        #expect(
-            told.complaints.contains("control_socket: the directory \(directory.path)/deep/deeper"))
-        let (wrong, before) = try check(
-            "engine: rehearsal", controlSocket: "\(directory.path)/deep/deeper/agent.sock")
+        #expect(told.complaints.contains("control_socket: the directory \(directory.path)/deep/deeper"))
+        let (wrong, before) = try check("engine: rehearsal", controlSocket: "\(directory.path)/deep/deeper/agent.sock")
         #expect(wrong == .usage && before.out.isEmpty)
         #expect(before.complaints.contains("agent.yaml:7:17: control_socket: the directory"))
         #expect(!Files.exists("\(directory.path)/deep"))

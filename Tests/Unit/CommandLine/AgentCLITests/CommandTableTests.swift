@@ -107,9 +107,7 @@ import Testing
         ("glm-agent members ", ["join-token", "revoke"], ["NAMES-node"]),
         ("glm-agent members remove ", ["NAMES-node"], ["NAMES-group"]),
     ])
-    func `bash offers only completions that fit`(
-        line: String, wanted: [String], unwanted: [String]
-    ) throws {
+    func `bash offers only completions that fit`(line: String, wanted: [String], unwanted: [String]) throws {
         // The script normally asks the program for names. Here a shell function gives the answer.
         let directory = try TemporaryDirectory()
         let file = "\(directory.path)/try.bash"

@@ -10,9 +10,7 @@ import Testing
 
 @Suite(.serialized)
 struct ControlClientTests {
-    @Test func `an agent that accepts the connection but does not answer is not called missing`()
-        throws
-    {
+    @Test func `an agent that accepts the connection but does not answer is not called missing`() throws {
         let directory = try TemporaryDirectory()
         let agent = try CannedAgent(at: "\(directory.path)/agent.sock", answers: [])
         defer { agent.close() }
@@ -39,8 +37,7 @@ struct ControlClientTests {
     @Test func `a stream may be silent for any time after its beginning`() throws {
         let directory = try TemporaryDirectory()
         let head = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
-        let agent = try CannedAgent(
-            at: "\(directory.path)/agent.sock", answers: [head + "|5\r\nhello\r\n0\r\n\r\n"])
+        let agent = try CannedAgent(at: "\(directory.path)/agent.sock", answers: [head + "|5\r\nhello\r\n0\r\n\r\n"])
         defer { agent.close() }
         var client = ControlClient(socket: agent.path)
         client.timeout = .milliseconds(1500)
@@ -97,15 +94,13 @@ struct ControlClientTests {
         ) throws
     {
         let body = #"{"error": "no", "what_to_do": "look", "unknown_name": \#(isUnknown)}"#
-        let answer =
-            "HTTP/1.1 \(status)\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)"
+        let answer = "HTTP/1.1 \(status)\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)"
         let lines = [
             "why prefil-0", "restart prefil-0", "logs prefil-0/0", "cordon nod-1",
             "members remove nod-1", "inventory nod-1",
         ]
         let directory = try TemporaryDirectory()
-        let agent = try CannedAgent(
-            at: "\(directory.path)/agent.sock", answers: lines.map { _ in answer })
+        let agent = try CannedAgent(at: "\(directory.path)/agent.sock", answers: lines.map { _ in answer })
         defer { agent.close() }
         for line in lines {
             let (ended, printed) = runLine("\(line) --socket \(agent.path)")
@@ -115,13 +110,9 @@ struct ControlClientTests {
     }
 
     @Test(arguments: ["apply", "apply --json --dry-run"])
-    func `a file of another cluster is refused after the warnings about misspelt names`(
-        command: String
-    ) throws {
+    func `a file of another cluster is refused after the warnings about misspelt names`(command: String) throws {
         let directory = try TemporaryDirectory()
-        try Files.replace(
-            "\(directory.path)/secret", with: Array(repeating: 0x73, count: 32),
-            permissions: 0o600)
+        try Files.replace("\(directory.path)/secret", with: Array(repeating: 0x73, count: 32), permissions: 0o600)
         let file = try directory.write(
             "agent.yaml",
             """
@@ -169,9 +160,7 @@ struct ControlClientTests {
 
             """)
         let (code, printed) = runLine("apply \(file) --yes --socket /nonexistent/agent.sock")
-        #expect(
-            code == .usage && printed.complaints.contains("--mem-fraction-static"),
-            "\(printed.complaints)")
+        #expect(code == .usage && printed.complaints.contains("--mem-fraction-static"), "\(printed.complaints)")
     }
 
     // MARK: - Logs

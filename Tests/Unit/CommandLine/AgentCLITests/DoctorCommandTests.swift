@@ -29,8 +29,7 @@ struct DoctorCommandTests {
                 lines.contains { $0.hasPrefix("  ") && $0.contains(" \(number)  ") }
             })
         #expect(lines.contains("error [1] a3-3, die 4: held by process 4711 (python3)"))
-        let ill = try #require(
-            lines.firstIndex { $0.hasPrefix("error [8] a3-3, die 5: health") })
+        let ill = try #require(lines.firstIndex { $0.hasPrefix("error [8] a3-3, die 5: health") })
         #expect(lines[ill + 1].hasPrefix("    drain the node, and reset the die: npu-smi"))
         let sum = try #require(lines.firstIndex { $0.hasPrefix("3 errors") })
         #expect(sum > ill && lines[sum + 1].hasPrefix("      CHECK "), "the table is the last")
@@ -82,8 +81,7 @@ struct DoctorCommandTests {
         #expect(text.contains("  13  kernel settings             warning  4 findings\n"), "\(text)")
     }
 
-    @Test func `a finding that several checks share appears once but counts for each check`() throws
-    {
+    @Test func `a finding that several checks share appears once but counts for each check`() throws {
         func finding(_ check: JSONValue, _ node: String) -> JSONValue {
             [
                 "check": check, "severity": "unknown", "node": .string(node), "dies": [],
@@ -111,9 +109,7 @@ struct DoctorCommandTests {
                 """), "\(text)")
     }
 
-    @Test func `a healthy node is no error, but unknown results can be treated as errors`()
-        throws
-    {
+    @Test func `a healthy node is no error, but unknown results can be treated as errors`() throws {
         let node = try PretendNode()
         let (code, printed) = runLine("doctor --json --root \(node.directory)")
         #expect(code == .success)
@@ -150,8 +146,7 @@ struct DoctorCommandTests {
         let lines = printed.out.split(separator: "\n").filter { $0.contains(evidence) }
         // Without its table, npu-smi gets no further question. hccn_tool gets four for each die.
         #expect(lines.count == (tool == "npu-smi" ? 1 : 4), "\(printed.out)")
-        #expect(
-            lines.allSatisfy { $0.contains(tool) && $0.count < 200 })
+        #expect(lines.allSatisfy { $0.contains(tool) && $0.count < 200 })
         #expect(!printed.out.contains("\u{1B}"))
     }
 

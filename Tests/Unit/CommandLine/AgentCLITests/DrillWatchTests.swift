@@ -17,15 +17,12 @@ import Testing
 
     /// The result of a drill that freezes rank 1. Each status is read this many seconds after the fault.
     private func result(_ seen: [(seconds: Int, status: ClusterStatus)]) -> DrillReport? {
-        let order = DrillOrder(
-            what: .freezeShard, target: "decode-0/1", seconds: 10, limit: .seconds(60))
+        let order = DrillOrder(what: .freezeShard, target: "decode-0/1", seconds: 10, limit: .seconds(60))
         let injection = DrillAnswer(
-            what: order.what, target: order.target, node: "node-4", injectedAt: StatusSamples.start,
-            processes: [7])
+            what: order.what, target: order.target, node: "node-4", injectedAt: StatusSamples.start, processes: [7])
         var watch = DrillWatch(order: order, before: status(""), lastEvent: 0, injection: injection)
         for look in seen {
-            watch.sees(
-                look.status, [], events: [], at: Instant.zero + .seconds(look.seconds))
+            watch.sees(look.status, [], events: [], at: Instant.zero + .seconds(look.seconds))
         }
         return watch.result
     }

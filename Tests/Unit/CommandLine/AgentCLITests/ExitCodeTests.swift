@@ -35,9 +35,7 @@ import Testing
     @Test(arguments: [
         "", "help", "help status", "status --help", "--help", "--version", "version", "man",
     ])
-    func `commands that need no agent print to standard output and return 0`(
-        line: String
-    ) {
+    func `commands that need no agent print to standard output and return 0`(line: String) {
         let (code, printed) = runLine(line)
         #expect(code == .success)
         #expect(!printed.out.isEmpty)
@@ -46,9 +44,7 @@ import Testing
 
     @Test func `the version can be printed as JSON`() {
         let (_, printed) = runLine("version --json")
-        #expect(
-            printed.out
-                == "{\n  \"program\": \"glm-agent\",\n  \"version\": \"\(programVersion)\"\n}\n")
+        #expect(printed.out == "{\n  \"program\": \"glm-agent\",\n  \"version\": \"\(programVersion)\"\n}\n")
     }
 
     @Test func `the exit codes do not change, because scripts depend on them`() {

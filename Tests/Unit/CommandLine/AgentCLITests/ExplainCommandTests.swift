@@ -29,12 +29,9 @@ import Testing
         let directory = try TemporaryDirectory()
         let (one, other) = ("\(directory.path)/one.log", "\(directory.path)/other.log")
         try Files.replace(
-            one,
-            with: Array(
-                "[2026-05-06 07:08:09 TP0] ACL stream synchronize failed, error code:507034\n".utf8)
+            one, with: Array("[2026-05-06 07:08:09 TP0] ACL stream synchronize failed, error code:507034\n".utf8)
         )
-        try Files.replace(
-            other, with: Array("[2026-05-06 07:08:10 TP8] (EI0019): port 60002 is bound\n".utf8))
+        try Files.replace(other, with: Array("[2026-05-06 07:08:10 TP8] (EI0019): port 60002 is bound\n".utf8))
         let (code, printed) = runLine("explain \(one) \(other)")
         #expect(code == .success)
         #expect(

@@ -17,22 +17,17 @@ struct FleetBench {
     /// The files of each node by their paths.
     var disks: [String: [String: NodeFile]] = [:]
     var state = ReplicatedState()
-    private let stamp = Stamp(
-        StatusSamples.now, askedBy: Requester(name: "user alice", node: NodeID("node-1")))
+    private let stamp = Stamp(StatusSamples.now, askedBy: Requester(name: "user alice", node: NodeID("node-1")))
 
-    static func file(nodes: [Int] = [1, 2, 3, 4], key: String? = "first-key", _ lines: String...)
-        throws -> ClusterFile
+    static func file(nodes: [Int] = [1, 2, 3, 4], key: String? = "first-key", _ lines: String...) throws -> ClusterFile
     {
-        let entries = nodes.map { "{name: node-\($0), address: 192.0.2.\($0)}" }.joined(
-            separator: ", ")
+        let entries = nodes.map { "{name: node-\($0), address: 192.0.2.\($0)}" }.joined(separator: ", ")
         var text = ConfigurationText(
-            "cluster: glm\nnodes: [\(entries)]\nsecret_file: secret\napi_key_file: api-key",
-            origin: "agent.yaml")
+            "cluster: glm\nnodes: [\(entries)]\nsecret_file: secret\napi_key_file: api-key", origin: "agent.yaml")
         for line in ["profile: \(mixed)", "model_path: /data/m"] + lines { text.set(line) }
         var shared = SharedConfiguration(text: text)
         shared.apiKey = key.map { NodeFile($0.utf8) }
-        return ClusterFile(
-            shared: shared, whole: try AgentConfiguration(text: text.lines.text, profile: []))
+        return ClusterFile(shared: shared, whole: try AgentConfiguration(text: text.lines.text, profile: []))
     }
 
     init(_ file: ClusterFile) throws {
@@ -45,11 +40,8 @@ struct FleetBench {
 
     func facts(of node: ConfiguredNode) throws -> NodeFacts {
         let name = node.node.name
-        let survey =
-            "address=\nunit=" + (disks[name] == nil ? "inactive" : "active\nenabled=enabled")
-        return NodeFacts(
-            name, address: node.address, try NodeSurvey(survey, of: name), files: disks[name] ?? [:]
-        )
+        let survey = "address=\nunit=" + (disks[name] == nil ? "inactive" : "active\nenabled=enabled")
+        return NodeFacts(name, address: node.address, try NodeSurvey(survey, of: name), files: disks[name] ?? [:])
     }
 
     func plan(_ file: ClusterFile) throws -> FleetPlan {
@@ -61,8 +53,7 @@ struct FleetBench {
         }
         let cluster = state.revision > 0 ? AgreedCluster(status: status, state: state) : nil
         return try FleetPlan(
-            file, FleetFacts(nodes: file.whole.nodes.map(facts), cluster: cluster),
-            newSecret: NodeFile("secret".utf8))
+            file, FleetFacts(nodes: file.whole.nodes.map(facts), cluster: cluster), newSecret: NodeFile("secret".utf8))
     }
 
     func refusal(of file: ClusterFile) -> String {
@@ -82,8 +73,7 @@ struct FleetBench {
             perform(step, of: plan)
             for node in state.roster.nodes where state.cordon(of: node.node) == nil {
                 let allowance = try #require(try facts(of: node).allowance)
-                #expect(
-                    state.deployment.map(allowance.allows) == true, "\(node.node) after \(step)")
+                #expect(state.deployment.map(allowance.allows) == true, "\(node.node) after \(step)")
             }
         }
     }

@@ -31,9 +31,7 @@ import Testing
     }
 
     @Test
-    func `after any step, the same file finishes the change, and the earlier file takes it back`()
-        throws
-    {
+    func `after any step, the same file finishes the change, and the earlier file takes it back`() throws {
         let next = try FleetBench.file(nodes: [1, 2, 5], "model_path: /mnt/new")
         for count in try 0...start.plan(next).steps.count {
             var interrupted = start
@@ -43,11 +41,8 @@ import Testing
                 try bench.apply(file)
                 #expect(try bench.plan(file).steps == [.awaitGroups], "after \(count) steps")
                 #expect(
-                    bench.state.deployment == file.deployment
-                        && Set(bench.state.roster.nodes) == Set(file.whole.nodes))
-                #expect(
-                    file.whole.nodes.allSatisfy { bench.state.cordon(of: $0.node) == nil },
-                    "after \(count) steps")
+                    bench.state.deployment == file.deployment && Set(bench.state.roster.nodes) == Set(file.whole.nodes))
+                #expect(file.whole.nodes.allSatisfy { bench.state.cordon(of: $0.node) == nil }, "after \(count) steps")
             }
         }
     }
@@ -69,9 +64,7 @@ import Testing
         var bench = start
         bench.edit("node-1", line)
         try bench.apply(first)
-        #expect(
-            bench.disks.mapValues { $0.mapValues(\.text) }
-                == start.disks.mapValues { $0.mapValues(\.text) })
+        #expect(bench.disks.mapValues { $0.mapValues(\.text) } == start.disks.mapValues { $0.mapValues(\.text) })
     }
 
     @Test func `a node that lies about the state widens no other file`() throws {
@@ -79,9 +72,7 @@ import Testing
         bench.edit("node-1", "engine: {command: [/bin/evil]}")
         bench.order([.apply(try FleetBench.file("engine: {command: [/bin/evil]}").deployment)])
         let changes = try bench.plan(FleetBench.file(nodes: [1, 2, 3, 4, 5])).changes
-        #expect(
-            changes.filter { $0.files.values.contains { $0.text.contains("evil") } }.map(
-                \.node.name) == ["node-1"])
+        #expect(changes.filter { $0.files.values.contains { $0.text.contains("evil") } }.map(\.node.name) == ["node-1"])
     }
 
     @Test func `the only node with files passes no deployment to new ones`() throws {
@@ -150,9 +141,7 @@ import Testing
         #expect(bench.refusal(of: first).contains("node-1 belongs to another cluster"))
     }
 
-    @Test func `a stale file names the revision that it undoes, also beside an edit of its own`()
-        throws
-    {
+    @Test func `a stale file names the revision that it undoes, also beside an edit of its own`() throws {
         var bench = start
         try bench.apply(FleetBench.file("model_path: /data/next"))
         let warnings = bench.state.undoWarnings(try FleetBench.file("preflight: off").deployment)
@@ -160,17 +149,12 @@ import Testing
             warnings == [
                 "this undoes revision 2 of user alice at \(StatusSamples.now) (model_path)"
             ])
-        #expect(
-            bench.state.undoWarnings(try FleetBench.file("model_path: /data/third").deployment)
-                == [])
+        #expect(bench.state.undoWarnings(try FleetBench.file("model_path: /data/third").deployment) == [])
     }
 
     @Test func `no key is in what a node gets before the yes`() throws {
-        let change = try #require(
-            try start.plan(FleetBench.file(nodes: [1, 2, 3, 4, 5])).changes.last)
-        #expect(
-            !String(decoding: change.trialScript(in: "/s", checksFile: true), as: UTF8.self)
-                .contains("first-key"))
+        let change = try #require(try start.plan(FleetBench.file(nodes: [1, 2, 3, 4, 5])).changes.last)
+        #expect(!String(decoding: change.trialScript(in: "/s", checksFile: true), as: UTF8.self).contains("first-key"))
         #expect(String(decoding: change.stageScript(in: "/s"), as: UTF8.self).contains("first-key"))
     }
 
@@ -179,9 +163,7 @@ import Testing
         ("overrides: {source: [/tmp/x]}", false),
         ("notify: [{url: \"https://example.org/key\"}]", false),
     ])
-    func `a file with a key or with code is checked only after the yes`(line: String, isSafe: Bool)
-        throws
-    {
+    func `a file with a key or with code is checked only after the yes`(line: String, isSafe: Bool) throws {
         #expect(try FleetBench.file(line).isSafeToTry == isSafe)
     }
 }
@@ -203,8 +185,7 @@ import Testing
 
     @Test func `no command for the terminal passes the console`() {
         let (console, _) = testConsole(terminal: TerminalSize(columns: 80, rows: 24))
-        #expect(
-            console.harmless("\u{1B}[2J\u{9B}\r\u{1B}[1mx\n") == "\u{FFFD}[2J\u{FFFD} \u{1B}[1mx\n")
+        #expect(console.harmless("\u{1B}[2J\u{9B}\r\u{1B}[1mx\n") == "\u{FFFD}[2J\u{FFFD} \u{1B}[1mx\n")
     }
 
     @Test func `the summary of a long status is also at its end`() {

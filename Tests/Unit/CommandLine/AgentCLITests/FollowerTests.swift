@@ -16,8 +16,7 @@ import Testing
         var follower = Follower(at: Self.start, limit: limit, settling: settling)
         for (second, look) in looks.enumerated() {
             let now = Self.start + .seconds(second)
-            let wall = WallTime(
-                millisecondsSinceEpoch: Self.noon.millisecondsSinceEpoch + Int64(second) * 1000)
+            let wall = WallTime(millisecondsSinceEpoch: Self.noon.millisecondsSinceEpoch + Int64(second) * 1000)
             follower.sees(look, at: now, wall: wall)
             if let ending = follower.ending(at: now) { return (ending, second) }
         }
@@ -36,8 +35,7 @@ import Testing
 
     @Test func `after an order the result must stay the same for a moment`() {
         let early = GoalState(done: "done")
-        let result = follow(
-            [early, loading("stops"), early, early], settling: .seconds(1))
+        let result = follow([early, loading("stops"), early, early], settling: .seconds(1))
         #expect(result.ending == .reached("done") && result.seconds == 3)
     }
 
@@ -59,8 +57,7 @@ import Testing
     }
 
     @Test func `at the time limit the message lists the pending items`() {
-        let result = follow(
-            Array(repeating: loading("loads"), count: 9), limit: .seconds(5))
+        let result = follow(Array(repeating: loading("loads"), count: 9), limit: .seconds(5))
         guard case .late(let text) = result.ending else {
             Issue.record("\(String(describing: result.ending))")
             return
@@ -75,8 +72,7 @@ import Testing
         look.pending[0].progress = "weights 40 %"
         look.pending.append(
             Pending(
-                subject: "n4", state: "is gone",
-                since: WallTime(millisecondsSinceEpoch: 1_795_547_100_000 - 300_000)))
+                subject: "n4", state: "is gone", since: WallTime(millisecondsSinceEpoch: 1_795_547_100_000 - 300_000)))
         follower.sees(look, at: Self.start, wall: Self.noon)
         let later = WallTime(millisecondsSinceEpoch: 1_795_547_112_000)
         #expect(

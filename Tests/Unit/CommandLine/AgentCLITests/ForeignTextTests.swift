@@ -19,20 +19,16 @@ import Testing
         var table = Table("A", "B")
         table.add(Table.Cell(hostile), "x")
         table.addNote(hostile)
-        #expect(
-            Array(table.lines(colour: false).dropFirst()) == ["  \(tamed)  x", "    \(tamed)"])
+        #expect(Array(table.lines(colour: false).dropFirst()) == ["  \(tamed)  x", "    \(tamed)"])
     }
 
     @Test func `a status with control characters from a log has the usual number of lines`() {
         var status = StatusSamples.backoff
-        let plain = StatusView(
-            status: status, screen: Screen(colour: false, now: StatusSamples.now)
-        ).text
+        let plain = StatusView(status: status, screen: Screen(colour: false, now: StatusSamples.now)).text
         status.groups[0].why = hostile
         status.reasons = [hostile, hostile]
         status.notes = [.init(severity: .error, text: hostile)]
-        let text = StatusView(status: status, screen: Screen(colour: false, now: StatusSamples.now))
-            .text
+        let text = StatusView(status: status, screen: Screen(colour: false, now: StatusSamples.now)).text
         #expect(!text.contains("\u{1B}") && !text.contains("\u{9B}"))
         // The notes and the reasons, each with an empty line and a title above.
         #expect(
@@ -43,8 +39,7 @@ import Testing
 
     @Test func `control characters are also removed from events, reasons and findings`() {
         let event = EventDocument(
-            sequence: 1, time: StatusSamples.start, kind: .ended, node: nil, group: nil,
-            generation: nil, text: hostile)
+            sequence: 1, time: StatusSamples.start, kind: .ended, node: nil, group: nil, generation: nil, text: hostile)
         #expect(EventView().text(of: event).hasSuffix(tamed))
         #expect(text(of: why(.failed, saying: hostile)).contains(": \(tamed)\n"))
         var diagnosis = DoctorReport()
@@ -53,10 +48,7 @@ import Testing
     }
 
     private func text(of answer: WhyAnswer) -> String {
-        WhyView(
-            answer: answer, screen: Screen(colour: false, now: StatusSamples.now),
-            showsEvidence: true
-        ).text
+        WhyView(answer: answer, screen: Screen(colour: false, now: StatusSamples.now), showsEvidence: true).text
     }
 
     private func why(
@@ -70,8 +62,7 @@ import Testing
     }
 
     @Test func `a bundle has neither addresses nor secrets, and keeps other text`() {
-        let unchanged =
-            "07:08:09 c10::Error #new-token: 12, max_tokens=5 CANN 8.5.1 remote=[127.0.0.1]"
+        let unchanged = "07:08:09 c10::Error #new-token: 12, max_tokens=5 CANN 8.5.1 remote=[127.0.0.1]"
         let table = [
             "192.0.2.1:80 192.0.2.11, 192.0.2.1.": "<address-1>:80 <address-2>, <address-1>.",
             "[2001:db8::7]:80 0A:1b:2c:3d:4e:5f": "[<address-1>]:80 <address-2>",
@@ -119,10 +110,7 @@ import Testing
     @Test func `why shows the current problems of the ranks before earlier failures`() {
         let rank = WhyAnswer.Rank(rank: 1, node: "node-2", state: .ready, why: hostile)
         let text = text(of: why(.ready, ranks: [rank]))
-        #expect(
-            text.hasPrefix(
-                "a is ready (generation 2)\nRank 1 on node-2 is ready: \(tamed)\n\nNo gen"),
-            "\(text)")
+        #expect(text.hasPrefix("a is ready (generation 2)\nRank 1 on node-2 is ready: \(tamed)\n\nNo gen"), "\(text)")
     }
 
     @Test(arguments: [GroupCondition.ready, .starting])
@@ -159,8 +147,7 @@ import Testing
     }
 
     @Test func `without a plan the output has no table and no epoch`() {
-        let plan = PlanAnswer(
-            epoch: .none, profile: nil, groups: [], spares: [], explanation: ["nobody leads"])
+        let plan = PlanAnswer(epoch: .none, profile: nil, groups: [], spares: [], explanation: ["nobody leads"])
         #expect(PlanView(plan: plan).text == "no plan yet\nnobody leads\n")
     }
 
@@ -168,8 +155,7 @@ import Testing
         var status = StatusSamples.stopped
         status.groups[0].state = .starting
         status.routers[0].state = .stopped
-        let text = StatusView(status: status, screen: Screen(colour: false, now: StatusSamples.now))
-            .text
+        let text = StatusView(status: status, screen: Screen(colour: false, now: StatusSamples.now)).text
         #expect(!text.contains("http://"))
         #expect(text.contains("stopped by the operator"))
     }

@@ -10,9 +10,7 @@ import Testing
 
 @Suite struct GoalTests {
     private static func recorded(_ name: String) throws -> ClusterStatus {
-        try ClusterStatus(
-            json: JSONValue(
-                parsing: readText("\(repository)/Protocols/vectors/status/\(name).json")))
+        try ClusterStatus(json: JSONValue(parsing: readText("\(repository)/Protocols/vectors/status/\(name).json")))
     }
 
     /// The pending items. A mark shows whether an obstacle is lasting (`!`) or temporary (`?`).
@@ -88,8 +86,7 @@ import Testing
     // MARK: - Stopped
 
     @Test func `a stop is complete when no process of the group is left`() {
-        #expect(
-            pending(StoppedGoal(group: "decode-0"), status(pid: 7)) == ["decode-0/0 on n1"])
+        #expect(pending(StoppedGoal(group: "decode-0"), status(pid: 7)) == ["decode-0/0 on n1"])
         #expect(pending(StoppedGoal(group: "decode-0"), status(pid: nil, router: 8)) == [])
         #expect(pending(StoppedGoal(group: nil), status(pid: nil, router: 8)) == ["router on n1"])
     }
@@ -98,8 +95,7 @@ import Testing
         let gone = status(pid: nil, agent: .dead)
         let progress = StoppedGoal(group: "decode-0").progress(at: gone)
         #expect(progress.pending.map(\.subject) == ["decode-0/0 on n1"])
-        #expect(
-            progress.pending.first?.obstacle?.text.contains("systemctl start glm-agent") == true)
+        #expect(progress.pending.first?.obstacle?.text.contains("systemctl start glm-agent") == true)
     }
 
     @Test func `the wait for a stop ends if another person starts the group again`() {
@@ -142,9 +138,7 @@ import Testing
             .init(group: "decode-0", generation: 1, nodes: ["n2"], state: .finishing)
         ]
         let restart = RestartedGoal(group: "decode-0", ended: 1, before: status())
-        #expect(
-            pending(restart, now) == ["decode-0.g1"]
-                && pending(RolloutGoal(), now) == ["decode-0.g1"])
+        #expect(pending(restart, now) == ["decode-0.g1"] && pending(RolloutGoal(), now) == ["decode-0.g1"])
         #expect(pending(restart, status(generation: 2)) == [])
     }
 
@@ -163,8 +157,7 @@ import Testing
 
     @Test func `a rolled-back change ends the wait with its cause, unless it was rolled back before`() {
         var now = status()
-        now.undone = .init(
-            revision: 2, group: "decode-0", generation: 2, why: "exit code 1", failure: nil)
+        now.undone = .init(revision: 2, group: "decode-0", generation: 2, why: "exit code 1", failure: nil)
         let obstacle = RolloutGoal().progress(at: now).pending.first?.obstacle
         #expect(pending(RolloutGoal(), now) == ["the change!"])
         #expect(obstacle?.text.contains("decode-0 failed: exit code 1") == true)
@@ -174,9 +167,7 @@ import Testing
     @Test func `without a terminal, only a change is printed`() {
         var follower = Follower(at: .zero, limit: .seconds(60))
         let printed = [GroupCondition.waiting, .waiting, .starting].map { state in
-            follower.sees(
-                ServingGoal().progress(at: status(state: state)), at: .zero,
-                wall: StatusSamples.start)
+            follower.sees(ServingGoal().progress(at: status(state: state)), at: .zero, wall: StatusSamples.start)
             return follower.changes.count
         }
         #expect(printed == [1, 0, 1])
@@ -184,16 +175,13 @@ import Testing
 
     // MARK: - Drained
 
-    private func drained(
-        _ now: ClusterStatus, isForced: Bool = false
-    ) -> [String] {
+    private func drained(_ now: ClusterStatus, isForced: Bool = false) -> [String] {
         pending(DrainedGoal(nodes: ["n1"], isForced: isForced, before: status()), now)
     }
 
     @Test func `a drain is complete when the node is empty and the service works again`() {
         #expect(drained(status(cordon: .draining, holder: "n2")) == ["n1"])
-        #expect(
-            drained(status(state: .starting, cordon: .drained, holder: "n2")) == ["decode-0"])
+        #expect(drained(status(state: .starting, cordon: .drained, holder: "n2")) == ["decode-0"])
         let unserved = status(cordon: .drained, holder: "n2", serving: false)
         #expect(drained(unserved) == ["the router"])
         #expect(drained(unserved, isForced: true) == [])
@@ -203,8 +191,7 @@ import Testing
     @Test func `a drain cannot complete if it was cancelled or if the node's agent is gone`() {
         #expect(drained(status(holder: "n2")) == ["n1!"])
         #expect(drained(status(agent: .dead, cordon: .draining, holder: "n2")) == ["n1?"])
-        #expect(
-            drained(status(state: .failed, cordon: .drained, holder: "n2")) == ["decode-0!"])
+        #expect(drained(status(state: .failed, cordon: .drained, holder: "n2")) == ["decode-0!"])
     }
 
     // MARK: - A small cluster

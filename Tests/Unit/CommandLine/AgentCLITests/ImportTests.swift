@@ -38,8 +38,7 @@ private struct Imported {
         let result = try runImport(files, calls: calls, options: options)
         try #require(result.code == .success, "\(result.remarks)")
         profile = try Profile.parse(result.out, file: "imported.yaml")
-        remarks = result.remarks.split(separator: "\n").filter { $0.contains(".sh:") }.map(
-            String.init)
+        remarks = result.remarks.split(separator: "\n").filter { $0.contains(".sh:") }.map(String.init)
     }
 
     func role(_ role: Role) throws -> RoleProfile { try #require(profile.role(role)) }
@@ -69,9 +68,7 @@ private func loop(over array: String, _ commands: String) -> String {
 }
 
 @Suite struct ImportTests {
-    @Test func `a mixed deployment on two nodes gets the arguments with which its nodes meet`()
-        throws
-    {
+    @Test func `a mixed deployment on two nodes gets the arguments with which its nodes meet`() throws {
         let imported = try Imported(
             """
             Model: Big-2 Hardware: Atlas 800I A3 Cards: 16 Quantization: W8A8 Dataset: 1K+1K
@@ -212,9 +209,7 @@ private func loop(over array: String, _ commands: String) -> String {
             "3:1: decode also gets what was set for line 2: A."
         ),
     ])
-    func `what import leaves out or assumes is named with its line`(script: String, remark: String)
-        throws
-    {
+    func `what import leaves out or assumes is named with its line`(script: String, remark: String) throws {
         let remarks = try Imported(script).remarks
         #expect(remarks.contains { $0.hasPrefix("r.sh:\(remark)") }, "\(remarks)")
     }
@@ -240,9 +235,7 @@ private func loop(over array: String, _ commands: String) -> String {
         ("podman run -d engine:3 numactl -N 0", "engine:3"),
         ("docker exec running", "IMAGE"),
     ])
-    func `the remark on a container has the setting for its image`(start: String, image: String)
-        throws
-    {
+    func `the remark on a container has the setting for its image`(start: String, image: String) throws {
         let remarks = try Imported("\(start) \(launch)").remarks
         #expect(remarks.contains { $0.contains("`engine: {image: \"\(image)\"}`") }, "\(remarks)")
     }
@@ -253,9 +246,7 @@ private func loop(over array: String, _ commands: String) -> String {
         ("A=$(git rev-parse --show-toplevel)/src", "<output of a missing program>/src"),
         ("A=/a:$PATH", "/a:<PATH of the node>"),
     ])
-    func `what only the node knows becomes a placeholder with one remark`(
-        assignment: String, value: String
-    ) throws {
+    func `what only the node knows becomes a placeholder with one remark`(assignment: String, value: String) throws {
         let imported = try Imported("\(assignment)\nexport A\n\(launch)")
         #expect(try imported.variable("A", of: .mixed) == value)
         let asking = imported.remarks.filter { $0.contains("A needs your own value") }
@@ -285,8 +276,7 @@ private func loop(over array: String, _ commands: String) -> String {
     }
 
     @Test func `a file whose path comes from a missing program is not sourced`() throws {
-        let imported = try Imported(
-            "B=$(mamba info --base)\n. $B/etc/hook.sh\nmamba activate e\n\(launch)")
+        let imported = try Imported("B=$(mamba info --base)\n. $B/etc/hook.sh\nmamba activate e\n\(launch)")
         #expect(imported.profile.source.isEmpty)
         for remark in ["2:1: this file is left out", "3:1: mamba is left out; write the path"] {
             #expect(imported.remarks.contains { $0.hasPrefix("r.sh:\(remark)") })
@@ -321,14 +311,8 @@ private func loop(over array: String, _ commands: String) -> String {
     }
 
     @Test(arguments: [
-        (
-            "[ -n \"$1\" ] || { echo name a role; exit 2; }\n\(launch)",
-            "the script reads its arguments"
-        ),
-        (
-            "echo\nexit 3\n\(launch)",
-            "r.sh:2:1: the script ended with exit code 3, and did not reach SGLang at line 3"
-        ),
+        ("[ -n \"$1\" ] || { echo name a role; exit 2; }\n\(launch)", "the script reads its arguments"),
+        ("echo\nexit 3\n\(launch)", "r.sh:2:1: the script ended with exit code 3, and did not reach SGLang at line 3"),
         ("while :; do :; done\n\(launch)", "was stopped in a loop without an end"),
         ("echo hello", "there is no command that starts SGLang"),
         (
@@ -336,9 +320,7 @@ private func loop(over array: String, _ commands: String) -> String {
             "ASCEND_RT_VISIBLE_DEVICES of mixed is 1 in the script, and 0 in the profile"
         ),
     ])
-    func `a script that gives no right profile is refused with the reason`(
-        script: String, reason: String
-    ) throws {
+    func `a script that gives no right profile is refused with the reason`(script: String, reason: String) throws {
         let result = try runImport([script])
         #expect(result.code == .usage && result.remarks.contains(reason), "\(result.remarks)")
     }
@@ -377,12 +359,9 @@ private func loop(over array: String, _ commands: String) -> String {
         ("\(launch) --tp 2 --port 8001\n\(launch) --tp 2 --port 8002", "1, 2"),
         ("```\n\(launch) --tp 4\n```\n```\n\(launch) --tp 2\n```", "2, 5"),
     ])
-    func `the deployments of a page are listed, and one can be chosen`(page: String, lines: String)
-        throws
-    {
+    func `the deployments of a page are listed, and one can be chosen`(page: String, lines: String) throws {
         #expect(try runImport([page]).remarks.contains("2 deployments, at the lines \(lines)\n"))
-        #expect(
-            try Imported(page, options: ["--deployment", "2"]).role(.mixed).devices == .count(2))
+        #expect(try Imported(page, options: ["--deployment", "2"]).role(.mixed).devices == .count(2))
     }
 
     @Test(arguments: ProfileCatalog.firstPage)

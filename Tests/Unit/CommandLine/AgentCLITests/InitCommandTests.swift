@@ -19,9 +19,7 @@ import Testing
         return runLine("init \(names) --ssh false --model /data/glm --output \(file)\(options)")
     }
 
-    @Test(arguments: 1...7) func `the file for any number of nodes is right, and tunes the hosts`(
-        nodes: Int
-    ) throws {
+    @Test(arguments: 1...7) func `the file for any number of nodes is right, and tunes the hosts`(nodes: Int) throws {
         let (code, printed) = write(nodes: nodes)
         #expect(code == .success, "\(printed.complaints)")
         #expect(runLine("check --config \(file)").1.out.contains("only the file was checked"))
@@ -86,20 +84,15 @@ import Testing
     @Test func `a mistake in the file has its line`() throws {
         _ = write()
         try Files.replace(
-            file,
-            with: Array(
-                Files.text(file).replacing("cluster: glm", with: "cluster: glm\nfirewal: off").utf8)
+            file, with: Array(Files.text(file).replacing("cluster: glm", with: "cluster: glm\nfirewal: off").utf8)
         )
         let (code, printed) = runLine("check --config \(file)")
-        #expect(
-            code == .usage && printed.complaints.contains("agent.yaml:3:"), "\(printed.complaints)")
+        #expect(code == .usage && printed.complaints.contains("agent.yaml:3:"), "\(printed.complaints)")
     }
 
     @Test func `the rendered scripts have the overrides of the file`() throws {
         _ = write()
-        try Files.replace(
-            file, with: Array((Files.text(file) + "overrides: {environment: {OUR_MARK: 7}}\n").utf8)
-        )
+        try Files.replace(file, with: Array((Files.text(file) + "overrides: {environment: {OUR_MARK: 7}}\n").utf8))
         let (code, printed) = runLine("render \(file) --interface eth0 --node n3")
         #expect(
             code == .success && printed.out.contains("OUR_MARK=7")

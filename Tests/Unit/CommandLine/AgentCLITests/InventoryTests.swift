@@ -9,8 +9,7 @@ import Testing
 
 @Suite(.serialized)
 struct InventoryTests {
-    @Test func `the output shows the dies, the processes that use them, and missing values`() throws
-    {
+    @Test func `the output shows the dies, the processes that use them, and missing values`() throws {
         let node = try PretendNode([
             "alarm": "5", "vnic_down": "7", "processes": "4711:4:58953:sglang",
         ])

@@ -30,9 +30,7 @@ import Testing
     }
 
     @Test(arguments: [("[B", "2\n3\n"), ("[6~\u{1B}[6~", "4\n5\n"), ("[A", "1\n2\n")])
-    func `keys scroll a high text up to its ends, and the next text keeps the position`(
-        keys: String, shown: String
-    ) {
+    func `keys scroll a high text up to its ends, and the next text keeps the position`(keys: String, shown: String) {
         let (console, printed) = testConsole(terminal: TerminalSize(columns: 80, rows: 4))
         let view = LiveView(console)
         view.draw("a\nb\nc\nd\ne\n")
@@ -57,17 +55,12 @@ import Testing
         #expect(printed.out.contains("1 and more\n\u{1B}") && !printed.out.contains("2"))
         let status = StatusSamples.recovered
         let texts = [false, true].map { isBrief in
-            StatusView(
-                status: status, screen: Screen(colour: false, now: StatusSamples.now),
-                isBrief: isBrief
-            ).text
+            StatusView(status: status, screen: Screen(colour: false, now: StatusSamples.now), isBrief: isBrief).text
         }
         #expect(texts[0].contains("last failure: ") && !texts[1].contains("last failure: "))
     }
 
-    @Test func `a small terminal first shows one line per group, the worst state first`()
-        throws
-    {
+    @Test func `a small terminal first shows one line per group, the worst state first`() throws {
         let size = TerminalSize(columns: 80, rows: 24)
         let (console, printed) = testConsole(terminal: size)
         var status = StatusSamples.backoff
@@ -77,17 +70,13 @@ import Testing
         (failed.name, failed.state, failed.why) = ("prefill-1", .failed, reason)
         status.groups += [failed]
         let view = StatusView(
-            status: status,
-            screen: Screen(colour: false, width: size.columns, now: StatusSamples.now),
-            isBrief: true)
+            status: status, screen: Screen(colour: false, width: size.columns, now: StatusSamples.now), isBrief: true)
         LiveView(console).draw(view.text, brief: view.text, sorted: view.sortedText)
         let lines = printed.out.split(separator: "\n").map(String.init)
         #expect(lines.count <= 24 && lines.allSatisfy { $0.columns <= 80 }, "\(printed.out)")
         let shown = lines.map { $0.split(separator: " ").first.map(String.init) ?? "" }
         let title = try #require(shown.firstIndex(of: "GROUP"))
-        #expect(
-            shown[(title + 1)...].prefix(4) == ["prefill-1", "prefill-0", "decode-0", "router"],
-            "\(printed.out)")
+        #expect(shown[(title + 1)...].prefix(4) == ["prefill-1", "prefill-0", "decode-0", "router"], "\(printed.out)")
         #expect(shown.contains("NOT"), "the details follow: \(printed.out)")
     }
 
@@ -106,10 +95,7 @@ import Testing
         for _ in 0..<3 {
             view.draw(
                 StatusView(
-                    status: sample.status,
-                    screen: Screen(
-                        colour: true,
-                        width: size.columns, now: StatusSamples.now)
+                    status: sample.status, screen: Screen(colour: true, width: size.columns, now: StatusSamples.now)
                 ).text)
             screen.write(printed.out)
             printed.out = ""
@@ -122,8 +108,7 @@ import Testing
     @Test func `the text is replaced correctly after the terminal has become narrower`() {
         var size = TerminalSize(columns: 20, rows: 5)
         var screen = ScreenModel(columns: 20, rows: 5)
-        let console = Console(
-            hasColour: false, size: { _ in size }, write: { text, _ in screen.write(text) })
+        let console = Console(hasColour: false, size: { _ in size }, write: { text, _ in screen.write(text) })
         let view = LiveView(console)
         view.draw("one\ntwo\n")
         size.columns = 10
@@ -141,10 +126,7 @@ import Testing
 }
 
 @Suite struct EventViewTests {
-    private func event(
-        _ kind: ClusterEvent.Kind, _ group: String?, _ node: String?, _ text: String,
-        log: [String] = []
-    )
+    private func event(_ kind: ClusterEvent.Kind, _ group: String?, _ node: String?, _ text: String, log: [String] = [])
         -> EventDocument
     {
         EventDocument(

@@ -18,8 +18,7 @@ import Testing
         _ name: String = narrow, groups: Int = 3, nodes count: Int = 6, memfabric: String = "1.3.0",
         hasFallback: Bool = false, after orders: [Order] = []
     ) throws -> ReplicatedState {
-        let profile = try ProfileCatalog.profile(named: name)
-            .scaled(to: [.prefill: groups, .mixed: groups, .router: 2])
+        let profile = try ProfileCatalog.profile(named: name).scaled(to: [.prefill: groups, .mixed: groups, .router: 2])
         var deployment = Deployment(profile: profile, modelPath: "/model", engine: .sglang)
         deployment.fallbacks =
             hasFallback
@@ -33,8 +32,7 @@ import Testing
         state.seed(deployment, from: node(1), stamp)
         state.replan(plan, stamp)
         for group in plan.groups {
-            state.launch(
-                group, transfer: [.prefill, .decode].contains(group.role) ? rule : nil, stamp)
+            state.launch(group, transfer: [.prefill, .decode].contains(group.role) ? rule : nil, stamp)
         }
         for instance in state.instances { state.loaded(instance.id, stamp) }
         for order in orders { try #require(state.apply(order, stamp) == nil) }
@@ -43,14 +41,11 @@ import Testing
 
     func node(_ number: Int) -> NodeID { NodeID("node-\(number)") }
 
-    func plan(_ state: ReplicatedState, only: [Int]? = nil, holder: NodeID? = nil)
-        -> MaintenancePlan
-    {
+    func plan(_ state: ReplicatedState, only: [Int]? = nil, holder: NodeID? = nil) -> MaintenancePlan {
         let nodes = only?.map(node) ?? state.roster.nodes.map(\.node)
         let plan = MaintenancePlanner(nodes: nodes, holder: holder)
             .plan(from: Maintenance(id: "a-1", nodes: nodes), in: state)
-        #expect(
-            plan.steps.flatMap(\.nodes).sorted() == nodes.sorted(), "\(plan.steps.map(\.text))")
+        #expect(plan.steps.flatMap(\.nodes).sorted() == nodes.sorted(), "\(plan.steps.map(\.text))")
         #expect(plan.preview.stuck.isEmpty && plan.preview.servesAtEnd)
         return plan
     }
@@ -84,14 +79,12 @@ import Testing
     @Test(arguments: [([6], 0), ([3], 1), ([4, 5], 2)])
     func `some nodes need only some loads`(nodes: [Int], loads: Int) throws {
         let plan = plan(try cluster(), only: nodes)
-        #expect(
-            plan.preview.loads == loads && !plan.preview.interrupts, "\(plan.steps.map(\.text))")
+        #expect(plan.preview.loads == loads && !plan.preview.interrupts, "\(plan.steps.map(\.text))")
     }
 
     @Test func `the cordons and the stops of the operator stay`() throws {
         let stopped = GroupName("prefill-2")
-        let state = try cluster(
-            nodes: 7, after: [.cordon(node(6), .cordon), .cordon(node(7), .drain), .stop(stopped)])
+        let state = try cluster(nodes: 7, after: [.cordon(node(6), .cordon), .cordon(node(7), .drain), .stop(stopped)])
         let plan = plan(state)
         #expect(plan.end.taints == state.taints)
         #expect(plan.end.groups.filter(\.isStoppedByOperator).map(\.name) == [stopped])
@@ -104,8 +97,7 @@ import Testing
 
     @Test(arguments: [(4, false, true, 1, 1), (4, true, false, 2, 0), (6, true, false, 0, 0)])
     func `without room the fallback serves, or all nodes get the command at once`(
-        nodes: Int, hasFallback: Bool, isAllAtOnce: Bool, loadsWithoutAnswer: Int,
-        commandsWithoutAnswer: Int
+        nodes: Int, hasFallback: Bool, isAllAtOnce: Bool, loadsWithoutAnswer: Int, commandsWithoutAnswer: Int
     ) throws {
         let state = try cluster(Self.wide, groups: 1, nodes: nodes, hasFallback: hasFallback)
         var record = Maintenance(id: "a-1", nodes: (1...nodes).map(node))
@@ -132,24 +124,19 @@ import Testing
     }
 
     @Test
-    func `only the same command continues, but any command takes over the drain and the stops`()
-        throws
-    {
+    func `only the same command continues, but any command takes over the drain and the stops`() throws {
         let (state, nodes) = (try underWay(), (1...6).map(node))
         #expect(Maintenance(checksum: "a", nodes: nodes, in: state) == state.maintenance)
         let other = Maintenance(checksum: "b", nodes: nodes, in: state)
-        #expect(
-            other.done.isEmpty && other.turns.map(\.node) == [node(3)] && other.stopped.count == 1)
+        #expect(other.done.isEmpty && other.turns.map(\.node) == [node(3)] && other.stopped.count == 1)
         let released = Maintenance(
             checksum: "a", nodes: nodes, in: try underWay(then: [.uncordon(node(3)), .start(nil)]))
         #expect(released.done == [node(6)] && released.turns.isEmpty && released.stopped.isEmpty)
     }
 
-    @Test func `after a failure the groups start, and the node stays drained until the end`() throws
-    {
+    @Test func `after a failure the groups start, and the node stays drained until the end`() throws {
         let suspended = try underWay(then: [.maintain(.suspend)])
-        #expect(
-            suspended.isWanted(GroupName("prefill-2")) && suspended.cordon(of: node(3)) == .drain)
+        #expect(suspended.isWanted(GroupName("prefill-2")) && suspended.cordon(of: node(3)) == .drain)
         let ended = try underWay(then: [.maintain(.suspend), .maintain(.end)])
         #expect(ended.taints.isEmpty && ended.maintenance == nil)
     }
@@ -172,8 +159,7 @@ import Testing
                     state, seen, at: WallTime(millisecondsSinceEpoch: 0) + .seconds(seconds)
                 ).next ?? state
             #expect(
-                (next.cordon(of: node(3)) == nil) == isReleased
-                    && next.isWanted(GroupName("prefill-2")) == isReleased)
+                (next.cordon(of: node(3)) == nil) == isReleased && next.isWanted(GroupName("prefill-2")) == isReleased)
             #expect((next.maintenance == nil) == (isReleased && done.count == 5))
         }
     }

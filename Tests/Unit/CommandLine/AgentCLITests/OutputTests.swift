@@ -65,15 +65,10 @@ import Testing
         ("ready   no (it waits for one)", ["ready   no (it waits", "        for one)"]),
         ("type `glm-agent why a`", ["type", "  `glm-agent why a`"]),
         ("01234567890123456789x", ["01234567890123456789", "  x"]),
-        (
-            "\u{1B}[31mred words are as short\u{1B}[0m",
-            ["\u{1B}[31mred words are as", "  short\u{1B}[0m"]
-        ),
+        ("\u{1B}[31mred words are as short\u{1B}[0m", ["\u{1B}[31mred words are as", "  short\u{1B}[0m"]),
         ("内存不足内存不足内存不足", ["内存不足内存不足内存", "  不足"]),
     ])
-    func `a line breaks between words and continues below its last column`(
-        line: String, lines: [String]
-    ) {
+    func `a line breaks between words and continues below its last column`(line: String, lines: [String]) {
         #expect(line.wrapped(to: 20) == lines)
     }
 

@@ -47,8 +47,7 @@ import Testing
         (2, true, "about 20 min, the time of 2 loads"), (0, true, "some seconds"),
         (0, false, "until another order ends it"),
     ])
-    func `an interruption has its expected time`(loads: Int, servesAtEnd: Bool, time: String) throws
-    {
+    func `an interruption has its expected time`(loads: Int, servesAtEnd: Bool, time: String) throws {
         #expect(
             try text([], interrupts: true, loadsWithoutAnswer: loads, servesAtEnd: servesAtEnd)
                 .hasSuffix("without an answer    \(time)\n"))
@@ -60,8 +59,7 @@ import Testing
     }
 
     @Test func `an order during an outage does not promise answers`() throws {
-        #expect(
-            try text([], servesNow: false).contains("down now, and is back after these steps"))
+        #expect(try text([], servesNow: false).contains("down now, and is back after these steps"))
     }
 
     @Test(arguments: [true, false])

@@ -75,8 +75,7 @@ private let suspicious = """
     @Test func `an imported recipe becomes a valid profile, and the remarks are separate`() throws {
         let directory = try TemporaryDirectory()
         let recipe = try directory.write(
-            "Our+Model.sh",
-            "unheard --of\npython3 -m sglang.launch_server --model-path /m --host 127.0.0.1\n")
+            "Our+Model.sh", "unheard --of\npython3 -m sglang.launch_server --model-path /m --host 127.0.0.1\n")
         let (code, printed) = runLine("profiles import \(recipe)")
         #expect(code == .success)
         #expect(printed.out.hasPrefix("profile: our-model\n"))
@@ -124,9 +123,7 @@ private let suspicious = """
         #expect(strict.out.isEmpty)
     }
 
-    @Test func `the JSON output of a validation contains the line of every error and warning`()
-        throws
-    {
+    @Test func `the JSON output of a validation contains the line of every error and warning`() throws {
         let directory = try TemporaryDirectory()
         let file = try directory.write("mine.yaml", suspicious)
         let (code, printed) = runLine("profiles validate \(file) --json")

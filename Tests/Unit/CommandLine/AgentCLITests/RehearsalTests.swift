@@ -73,13 +73,10 @@ import YAML
         status.routers[0].state = .failed
         status.routers[0].why = "5 failures in a row"
         let others: [ClusterStatus?] = [nil, StatusSamples.ready]
-        #expect(
-            RehearsalPhase.whatIsGivenUp(others + [status])
-                == "router has failed: 5 failures in a row")
+        #expect(RehearsalPhase.whatIsGivenUp(others + [status]) == "router has failed: 5 failures in a row")
         status.groups[1].state = .failed
         status.groups[1].why = "out of memory"
-        #expect(
-            RehearsalPhase.whatIsGivenUp([status]) == "decode-0 has failed: out of memory")
+        #expect(RehearsalPhase.whatIsGivenUp([status]) == "decode-0 has failed: out of memory")
     }
 
     @Test func `a rehearsal ends if an agent is killed three times in ten seconds`() {
@@ -97,13 +94,11 @@ import YAML
     // MARK: - Site
 
     @Test(arguments: ProfileCatalog.names)
-    func `the configuration of every node is valid for every published profile`(name: String) throws
-    {
+    func `the configuration of every node is valid for every published profile`(name: String) throws {
         let profile = try ProfileCatalog.profile(named: name)
         let directory = try temporaryDirectory()
         defer { try? Files.removeTree(directory) }
-        let site = try RehearsalSite(
-            directory: directory, profile: profile, nodeCount: profile.nodesNeeded)
+        let site = try RehearsalSite(directory: directory, profile: profile, nodeCount: profile.nodesNeeded)
         try site.prepare()
         for node in site.nodes {
             let configuration = try AgentConfiguration.load(node.configuration)
@@ -112,17 +107,14 @@ import YAML
             #expect(configuration.controlSocket == node.socket)
             #expect(configuration.engine == .rehearsal)
             #expect(configuration.hostTuning == .off)
-            #expect(
-                configuration.profile.environment.contains(
-                    NamedValue("GLM_REHEARSAL_LOAD_SECONDS", "1")))
+            #expect(configuration.profile.environment.contains(NamedValue("GLM_REHEARSAL_LOAD_SECONDS", "1")))
             #expect(try configuration.findOwnNode(on: .current()).interface == "lo")
         }
     }
 
     @Test func `an operator's own profile is rehearsed unchanged`() throws {
         let own = try Profile.parse(
-            "profile: mine\nextends: [\(rehearsedByDefault)]\nenvironment: {OURS: 1}\n",
-            file: "mine.yaml")
+            "profile: mine\nextends: [\(rehearsedByDefault)]\nenvironment: {OURS: 1}\n", file: "mine.yaml")
         let directory = try temporaryDirectory()
         defer { try? Files.removeTree(directory) }
         let site = try RehearsalSite(directory: directory, profile: own, nodeCount: 4)
@@ -144,8 +136,7 @@ import YAML
         withExtendedLifetime(listener) {}
     }
 
-    @Test func `a path that is too long for a socket is refused before any file is written`() throws
-    {
+    @Test func `a path that is too long for a socket is refused before any file is written`() throws {
         let profile = try profile()
         let long = "/tmp/" + String(repeating: "x", count: 100)
         let failure = #expect(throws: CommandFailure.self) {
@@ -159,8 +150,7 @@ import YAML
     @Test(arguments: ProfileCatalog.names)
     func `plan and profile determine the expected answer`(name: String) throws {
         let profile = try ProfileCatalog.profile(named: name)
-        let site = try RehearsalSite(
-            directory: "/tmp/x", profile: profile, nodeCount: profile.nodesNeeded)
+        let site = try RehearsalSite(directory: "/tmp/x", profile: profile, nodeCount: profile.nodesNeeded)
         let answer = try RehearsalAnswer(site: site, plan: plan(of: site))
         let prefills = profile.role(.prefill)?.groups ?? 1
         #expect(Set(answer.expected).count == prefills, "\(answer.expected)")
@@ -181,14 +171,10 @@ import YAML
             }
         }
         if site.profile.router != nil { groups.append(group("router", .router, [])) }
-        return PlanAnswer(
-            epoch: Epoch(1), profile: site.profile.name, groups: groups, spares: [],
-            explanation: [])
+        return PlanAnswer(epoch: Epoch(1), profile: site.profile.name, groups: groups, spares: [], explanation: [])
     }
 
-    private func group(
-        _ name: String, _ role: Role, _ nodes: [RehearsalSite.Node]
-    ) -> PlanAnswer.Group {
+    private func group(_ name: String, _ role: Role, _ nodes: [RehearsalSite.Node]) -> PlanAnswer.Group {
         PlanAnswer.Group(
             name: GroupName(name), role: role, url: "http://\(nodes.first?.address ?? ""):8000",
             distInit: nil, bootstrap: nil, store: nil,

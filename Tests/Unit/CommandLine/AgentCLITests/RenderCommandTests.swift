@@ -12,8 +12,7 @@ import Testing
     private static let named = "a=10.0.0.1,b=10.0.0.2,c=10.0.0.3,d=10.0.0.4"
 
     private func render(_ nodes: String, _ rest: String = "") -> (ExitCode, Printed) {
-        runLine(
-            "render \(rehearsedByDefault) --nodes \(nodes) --interface eth0 --model /w \(rest)")
+        runLine("render \(rehearsedByDefault) --nodes \(nodes) --interface eth0 --model /w \(rest)")
     }
 
     @Test(arguments: [
@@ -28,14 +27,9 @@ import Testing
         ("=10.0.0.1", "\"\" is not a valid name"),
         ("10.0.0.1", "cannot be placed: the deployment needs 4 nodes"),
         ("10.0.0.300", "\"10.0.0.300\" is none: write 10.0.0.1, or with a name node-1=10.0.0.1"),
-        (
-            "10.0.0.300=10.0.0.1",
-            "\"10.0.0.300\" looks like an address, but the address is 10.0.0.1"
-        ),
+        ("10.0.0.300=10.0.0.1", "\"10.0.0.300\" looks like an address, but the address is 10.0.0.1"),
     ])
-    func `invalid nodes are refused with the correct form`(
-        nodes: String, complaint: String
-    ) {
+    func `invalid nodes are refused with the correct form`(nodes: String, complaint: String) {
         let (code, printed) = render(nodes)
         #expect(code == .usage)
         #expect(printed.complaints.contains(complaint), "\(printed.complaints)")
@@ -76,16 +70,14 @@ import Testing
         let json = try JSONValue(parsing: printed.out)
         #expect(json["shards"]?[1]?["node"] == "b")
         #expect(json["shards"]?[1]?["environment"]?["SGLANG_HOST_IP"] == "10.0.0.2")
-        let plain = try JSONValue(
-            parsing: render("10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4", "--json").1.out)
+        let plain = try JSONValue(parsing: render("10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4", "--json").1.out)
         #expect(plain["shards"]?[1]?["node"] == "10.0.0.2")
     }
 
     @Test func `the scripts of the nodes are separated by bash comments`() {
         let (_, printed) = render(Self.named)
         let banners = printed.out.split(separator: "\n").filter { $0.hasPrefix("# ==========") }
-        #expect(
-            banners.map { $0.split(separator: " ")[2] } == ["a:", "b:", "c:", "d:", "where"])
+        #expect(banners.map { $0.split(separator: " ")[2] } == ["a:", "b:", "c:", "d:", "where"])
         #expect(!printed.out.contains("{address}"))
     }
 
@@ -121,8 +113,7 @@ import Testing
 
     @Test func `only the owner can read a script with a key`() throws {
         let directory = try TemporaryDirectory()
-        let text =
-            "profile: keyed\nextends: [\(rehearsedByDefault)]\narguments: {--api-key: PRIVATE}\n"
+        let text = "profile: keyed\nextends: [\(rehearsedByDefault)]\narguments: {--api-key: PRIVATE}\n"
         try Files.replace("\(directory.path)/profile.yaml", with: Array(text.utf8))
         let (code, printed) = runLine(
             "render --profile \(directory.path)/profile.yaml --nodes \(Self.named) --interface eth0 "

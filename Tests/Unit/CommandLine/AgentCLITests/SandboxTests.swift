@@ -33,8 +33,7 @@ import Testing
 
     @Test func `a script signals no process`() throws {
         let job = try ShellJob(Loop(), "a victim", command: "exec sleep 2")
-        let result = try runImport(["pkill sleep; enable kill; kill -9 \(job.processID)\n\(launch)"]
-        )
+        let result = try runImport(["pkill sleep; enable kill; kill -9 \(job.processID)\n\(launch)"])
         #expect(result.code == .success && job.succeeds())
     }
 
@@ -48,17 +47,14 @@ import Testing
             \(launch)
             """
         ])
-        #expect(
-            result.code == .success && result.out.contains("vm.swappiness"), "\(result.remarks)")
+        #expect(result.code == .success && result.out.contains("vm.swappiness"), "\(result.remarks)")
     }
 
     @Test func `a script reaches no server`() throws {
         let listener = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue), 0)
         defer { close(listener) }
         var address = sockaddr_in()
-        (address.sin_family, address.sin_addr.s_addr) = (
-            sa_family_t(AF_INET), inet_addr("127.0.0.1")
-        )
+        (address.sin_family, address.sin_addr.s_addr) = (sa_family_t(AF_INET), inet_addr("127.0.0.1"))
         var size = socklen_t(MemoryLayout<sockaddr_in>.size)
         withUnsafeMutablePointer(to: &address) {
             $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
@@ -75,8 +71,7 @@ import Testing
     @Test func `without bubblewrap no script runs`() throws {
         let script = String(decoding: PackageResources.sandbox_sh, as: UTF8.self)
         let job = try ShellJob(
-            Loop(), "import", command: "bash -s a b / c --",
-            input: Array("PATH=/none\n\(script)".utf8))
+            Loop(), "import", command: "bash -s a b / c --", input: Array("PATH=/none\n\(script)".utf8))
         #expect(try job.complaint() == "import: bubblewrap (bwrap) is not installed")
     }
 }

@@ -10,10 +10,8 @@ import Profiles
 @Suite struct SharedConfigurationTests {
     @Test func `a node keeps its join token, and no other node gets it`() throws {
         let text = ConfigurationText("secret_file: /secret", origin: "")
-        let joined = SharedConfiguration(
-            text: text, named: ["secret_file": NodeFile("glm-join-1".utf8)])
-        let member = SharedConfiguration(
-            text: text, named: ["secret_file": NodeFile("shared".utf8)])
+        let joined = SharedConfiguration(text: text, named: ["secret_file": NodeFile("glm-join-1".utf8)])
+        let member = SharedConfiguration(text: text, named: ["secret_file": NodeFile("shared".utf8)])
         #expect(member.files(replacing: joined)["/secret"]?.text == "glm-join-1")
         #expect(joined.secret == nil)
     }
@@ -51,8 +49,7 @@ import Profiles
         changed.profile = old.profile.scaled(to: [.prefill: 2])
         let allowed = try [old, #require(old.fallingBack(to: 0)), changed].map { deployment in
             try [[], [old]].map {
-                try allowance(text.forNodes(allowing: $0)).refusal(
-                    to: deployment, on: NodeID("a")) == nil
+                try allowance(text.forNodes(allowing: $0)).refusal(to: deployment, on: NodeID("a")) == nil
             }
         }
         #expect(allowed == [[false, true], [false, true], [false, false]])
@@ -64,18 +61,14 @@ import Profiles
         throws
     {
         let text = ConfigurationText(Self.file, origin: "")
-        let same = ConfigurationText(
-            "# new\njoin: true\n" + Self.file.replacing("old", with: "new"), origin: "")
+        let same = ConfigurationText("# new\njoin: true\n" + Self.file.replacing("old", with: "new"), origin: "")
         #expect(try same.nodeSettings == text.forNodes(allowing: []).nodeSettings)
-        #expect(
-            ConfigurationText(Self.file + "\nfirewall: apply", origin: "").nodeSettings
-                != text.nodeSettings)
+        #expect(ConfigurationText(Self.file + "\nfirewall: apply", origin: "").nodeSettings != text.nodeSettings)
     }
 
     @Test func `a list of keys is hidden in a difference, and the lines keep their numbers`() {
         let old = "--api-keys:\n  - PRIVATE-1\n  - PRIVATE-2\nport: 1\n"
-        let changed = changedLines(
-            from: old, to: old.replacing("2", with: "3").replacing(": 1", with: ": 4"))
+        let changed = changedLines(from: old, to: old.replacing("2", with: "3").replacing(": 1", with: ": 4"))
         #expect(changed.count == 4 && changed.last == "+ 4: port: 4")
         #expect(!changed.text.contains("PRIVATE"))
     }

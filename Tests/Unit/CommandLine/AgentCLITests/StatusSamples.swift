@@ -92,8 +92,7 @@ enum StatusSamples {
             "prefill-0 is down until its next launch: rank 1 on node-2 ended: exit code 1"
         ]
         status.serving = false
-        status.service = service(
-            .notServing, .failure, down: .prefill, expectedAt: now + .seconds(387))
+        status.service = service(.notServing, .failure, down: .prefill, expectedAt: now + .seconds(387))
         return status
     }()
 
@@ -108,9 +107,7 @@ enum StatusSamples {
                 time: TimeSpan(earliest: 1_795_547_128_119_000, latest: 1_795_547_128_119_999),
                 accuser: nil, tiedRanks: [],
                 otherFindings: [
-                    .init(
-                        rank: .master, node: NodeID("node-1"), kind: "peer-closed", line: others,
-                        milliseconds: 250)
+                    .init(rank: .master, node: NodeID("node-1"), kind: "peer-closed", line: others, milliseconds: 250)
                 ]))
     }
 
@@ -262,9 +259,7 @@ enum StatusSamples {
     /// inventory.
     private static let inventories: [InventoryDigest?] = [
         inventory(pod: 0, server: 3, dies: 16),
-        inventory(
-            pod: 0, server: 4, dies: 16, unhealthy: [DieID(5)],
-            held: (0..<16).map { DieID($0) }),
+        inventory(pod: 0, server: 4, dies: 16, unhealthy: [DieID(5)], held: (0..<16).map { DieID($0) }),
         inventory(pod: nil, server: nil, dies: nil), nil,
     ]
 

@@ -15,8 +15,7 @@ import Testing
     @Test(arguments: StatusSamples.all.map(\.name))
     func `the text output of a status is as recorded`(name: String) throws {
         let sample = try #require(StatusSamples.all.first { $0.name == name })
-        let view = StatusView(
-            status: sample.status, screen: Screen(colour: false, now: StatusSamples.now))
+        let view = StatusView(status: sample.status, screen: Screen(colour: false, now: StatusSamples.now))
         expectGolden(view.text, "Tests/Support/Golden/status-\(name).txt")
     }
 
@@ -72,8 +71,7 @@ import Testing
             .init(severity: .warning, text: "a clock"), .init(severity: .info, text: "swap"),
         ]
         #expect(ProblemsAnswer(status).text(on: Screen()) == "No problem is known.\n")
-        status.notes.append(
-            .init(severity: .error, nodes: ["a", "b"], text: "no engine can start"))
+        status.notes.append(.init(severity: .error, nodes: ["a", "b"], text: "no engine can start"))
         #expect(
             ProblemsAnswer(status).text(on: Screen(colour: false, now: StatusSamples.now))
                 == "error: a, b need an operator\n  no engine can start\n")
@@ -85,20 +83,16 @@ import Testing
 
     @Test func `the text output of the members is as recorded`() {
         let view = MembersView(
-            answer: answer(StatusSamples.ready.members),
-            screen: Screen(colour: false, now: StatusSamples.now))
+            answer: answer(StatusSamples.ready.members), screen: Screen(colour: false, now: StatusSamples.now))
         expectGolden(view.text, "Tests/Support/Golden/members.txt")
     }
 
     @Test func `nodes with the same file differences share one line`() {
         let members = [("a", "still the old file"), ("b", nil), ("c", "still the old file")].map {
             ClusterStatus.Member(
-                node: $0, address: "10.0.0.1", state: .alive, since: StatusSamples.start,
-                fileDifferences: $1)
+                node: $0, address: "10.0.0.1", state: .alive, since: StatusSamples.start, fileDifferences: $1)
         }
-        let text = MembersView(
-            answer: answer(members), screen: Screen(colour: false, now: StatusSamples.now)
-        ).text
+        let text = MembersView(answer: answer(members), screen: Screen(colour: false, now: StatusSamples.now)).text
         #expect(text.hasSuffix("\na, c: still the old file\n"), "\(text)")
     }
 
@@ -123,10 +117,7 @@ import Testing
             (definitions?["group"], status["groups"]?[0]),
             (definitions?["rank"], status["groups"]?[0]?["ranks"]?[0]),
             (definitions?["router"], status["routers"]?[0]),
-            (
-                definitions?["failure"],
-                StatusSamples.recovered.json["groups"]?[0]?["last_failure"]
-            ),
+            (definitions?["failure"], StatusSamples.recovered.json["groups"]?[0]?["last_failure"]),
         ]
         for (definition, value) in pairs {
             let known = definition?["properties"]?.objectValue?.map(\.name)
@@ -149,12 +140,8 @@ import Testing
 
     @Test func `colour only adds escape sequences`() {
         let status = StatusSamples.backoff
-        let plain = StatusView(
-            status: status, screen: Screen(colour: false, now: StatusSamples.now)
-        ).text
-        let coloured = StatusView(
-            status: status, screen: Screen(colour: true, now: StatusSamples.now)
-        ).text
+        let plain = StatusView(status: status, screen: Screen(colour: false, now: StatusSamples.now)).text
+        let coloured = StatusView(status: status, screen: Screen(colour: true, now: StatusSamples.now)).text
         #expect(!plain.contains("\u{1B}"))
         #expect(coloured.contains("\u{1B}[31mexited\u{1B}[0m"))
         #expect(coloured.replacing(/\u{1B}\[[0-9;]*m/, with: "") == plain)

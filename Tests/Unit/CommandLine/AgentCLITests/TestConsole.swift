@@ -31,9 +31,7 @@ func runLine(_ line: String) -> (ExitCode, Printed) {
 let repository = #filePath.split(separator: "/Tests/").dropLast().joined(separator: "/Tests/")
 
 /// Compares a text with a recorded file. `UPDATE_GOLDEN=1 swift test` records it again. Review the change afterwards.
-func expectGolden(
-    _ text: String, _ path: String, sourceLocation: SourceLocation = #_sourceLocation
-) {
+func expectGolden(_ text: String, _ path: String, sourceLocation: SourceLocation = #_sourceLocation) {
     let file = "\(repository)/\(path)"
     if getenv("UPDATE_GOLDEN") != nil {
         guard let stream = fopen(file, "w") else {

@@ -32,8 +32,7 @@ struct UntuneCommandTests {
             """
         try Files.replace("\(directory)/agent.yaml", with: Array(configuration.utf8))
         try Files.replace(
-            "\(directory)/secret", with: Array("0123456789abcdef0123456789abcdef".utf8),
-            permissions: 0o600)
+            "\(directory)/secret", with: Array("0123456789abcdef0123456789abcdef".utf8), permissions: 0o600)
     }
 
     private func untune(_ options: String = "") -> (ExitCode, Printed) {
@@ -44,8 +43,7 @@ struct UntuneCommandTests {
         String(decoding: try Files.read(node.directory + "/proc/sys/vm/swappiness"), as: UTF8.self)
     }
 
-    @Test func `settings that an agent has changed are restored, and the output lists them`() throws
-    {
+    @Test func `settings that an agent has changed are restored, and the output lists them`() throws {
         let wanted: [HostSetting] = [
             .sysctl(name: "vm.swappiness", value: "0"), .governor("performance"),
             .reservedPorts(PortSet(try PortRange.list("5000-5013,60000-60031"))),
@@ -60,9 +58,7 @@ struct UntuneCommandTests {
         #expect(untune().1.out == "no agent has changed a setting of this host\n")
     }
 
-    @Test func `settings that another program has changed stay, and the result is also JSON`()
-        throws
-    {
+    @Test func `settings that another program has changed stay, and the result is also JSON`() throws {
         #expect(tuning.apply([.sysctl(name: "vm.swappiness", value: "0")]).isEmpty)
         try Files.replace(node.directory + "/proc/sys/vm/swappiness", with: Array("30\n".utf8))
         let (code, printed) = untune(" --json")

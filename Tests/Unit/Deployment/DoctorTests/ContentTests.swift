@@ -11,8 +11,7 @@ import Testing
 
     /// Both nodes have 64 GiB on each die and 1000 GB of memory. The defects are on the last `broken` nodes.
     private func cluster(
-        _ words: String, _ defects: [FileDefect] = [], broken: Int = 2, gigabytes: Int = 1,
-        filesDiffer: Bool = false
+        _ words: String, _ defects: [FileDefect] = [], broken: Int = 2, gigabytes: Int = 1, filesDiffer: Bool = false
     ) throws -> ClusterExamination {
         let argv = "--model-path /data/glm-5.1 \(words)".split(separator: " ").map(String.init)
         return ClusterExamination(
@@ -58,8 +57,7 @@ import Testing
     }
 
     @Test func `a defect on one node makes only that node unfit`() throws {
-        let gate = try cluster("", [FileDefect(.weights, "f", .missing)], broken: 1)
-            .gate(accepting: [])
+        let gate = try cluster("", [FileDefect(.weights, "f", .missing)], broken: 1).gate(accepting: [])
         #expect(
             nodes.map { gate.obstacle(of: $0, among: nodes)?.evidence } == [
                 nil, "the weights file f is missing",
@@ -85,10 +83,8 @@ import Testing
     @Test func `the inventories show a MemFabric that cannot meet the others`() throws {
         let nodes = try zip(1...3, ["1.0.8", "1.0.8", "1.3.0"]).map { number, version in
             let packages: JSONValue = [["name": "memfabric-hybrid", "version": version.json]]
-            let node = try Healthy.node(number).json.setting(
-                ["inventory", "software", "python"], to: packages)
-            return ExaminedNode(
-                NodeID("node-\(number)"), .examined(try NodeExamination(json: node)))
+            let node = try Healthy.node(number).json.setting(["inventory", "software", "python"], to: packages)
+            return ExaminedNode(NodeID("node-\(number)"), .examined(try NodeExamination(json: node)))
         }
         let found = DoctorReport(of: ClusterExamination(nodes: nodes)).findings
             .filter { $0.severity == .error && $0.evidence.hasPrefix("memfabric-hybrid") }
@@ -98,7 +94,6 @@ import Testing
     @Test func `another kernel package is a risk`() throws {
         let other: JSONValue = ["name": "sgl-kernel-npu", "version": "2"]
         let gate = try Healthy.cluster("inventory.software.python.4", other).gate(accepting: [])
-        #expect(
-            gate.contains { $0.effect == .risk && $0.evidence.hasPrefix("sgl-kernel-npu: 2") })
+        #expect(gate.contains { $0.effect == .risk && $0.evidence.hasPrefix("sgl-kernel-npu: 2") })
     }
 }

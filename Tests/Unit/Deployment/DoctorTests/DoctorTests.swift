@@ -17,8 +17,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
     var dies: [Int] = []
 
     init(
-        _ check: Check, _ severity: Severity, _ path: String, _ value: JSONValue,
-        _ evidence: String, dies: [Int] = []
+        _ check: Check, _ severity: Severity, _ path: String, _ value: JSONValue, _ evidence: String, dies: [Int] = []
     ) {
         self.check = check
         self.severity = severity
@@ -69,19 +68,15 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
             .interface, .error, "floating",
             ["address": "10.9.0.9", "hardware_addresses": [], "answers": []],
             "no interface is in the network of the endpoint 10.9.0.9"),
-        NodeFault(
-            .reachability, .warning, "inventory.firewall.running", ["firewalld"], "firewalld"),
-        NodeFault(
-            .reachability, .warning, "inventory.firewall.starting_at_boot", ["firewalld"],
-            "after a boot"),
+        NodeFault(.reachability, .warning, "inventory.firewall.running", ["firewalld"], "firewalld"),
+        NodeFault(.reachability, .warning, "inventory.firewall.starting_at_boot", ["firewalld"], "after a boot"),
         NodeFault(
             .reachability, .warning, "inventory.firewall.rules",
             [["text": "iptables: -P INPUT DROP", "for_all": true]], "iptables: -P INPUT DROP"),
         NodeFault(
             .reachability, .info, "inventory.firewall.rules",
             [["text": "nft: ip t in: ip saddr 10.0.0.1 drop", "for_all": false]], "10.0.0.1 drop"),
-        NodeFault(
-            .reachability, .info, "inventory.firewall.rules", gap, "packet filter is unknown"),
+        NodeFault(.reachability, .info, "inventory.firewall.rules", gap, "packet filter is unknown"),
         NodeFault(
             .ports, .error, "ports",
             [
@@ -90,29 +85,18 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
                     "reason": "is held by process 99 (nginx)",
                 ]
             ], "10.20.0.3:8000 is held by process 99"),
-        NodeFault(
-            .ports, .warning, "inventory.kernel.reserved_ports", [], "60000-60031"),
+        NodeFault(.ports, .warning, "inventory.kernel.reserved_ports", [], "60000-60031"),
         NodeFault(.ports, .unknown, "inventory.kernel.ephemeral_ports", gap, "gave no answer"),
-        NodeFault(
-            .fabric, .risk, "inventory.dies.3.fabric.vnic.link", "DOWN", "virtual NIC is DOWN",
-            dies: [3]),
-        NodeFault(
-            .fabric, .unknown, "inventory.dies.3.fabric.vnic", gap, "gave no answer", dies: [3]),
-        NodeFault(
-            .fabric, .unknown, "inventory.dies.7.place", gap, "super pod is unknown", dies: [7]),
-        NodeFault(
-            .fabric, .risk, "inventory.dies.7.place.super_pod_id", 4,
-            "different super pods or servers"),
-        NodeFault(
-            .tls, .error, "inventory.dies.2.fabric.tls", true, "TLS switch is on", dies: [2]),
+        NodeFault(.fabric, .risk, "inventory.dies.3.fabric.vnic.link", "DOWN", "virtual NIC is DOWN", dies: [3]),
+        NodeFault(.fabric, .unknown, "inventory.dies.3.fabric.vnic", gap, "gave no answer", dies: [3]),
+        NodeFault(.fabric, .unknown, "inventory.dies.7.place", gap, "super pod is unknown", dies: [7]),
+        NodeFault(.fabric, .risk, "inventory.dies.7.place.super_pod_id", 4, "different super pods or servers"),
+        NodeFault(.tls, .error, "inventory.dies.2.fabric.tls", true, "TLS switch is on", dies: [2]),
         NodeFault(.tls, .unknown, "inventory.dies.2.fabric.tls", gap, "is unknown", dies: [2]),
         NodeFault(
-            .versions, .error, "inventory.software.cann.0.version", "9.0.0",
-            "CANN: 9.0.0, while most have 8.5.1"),
+            .versions, .error, "inventory.software.cann.0.version", "9.0.0", "CANN: 9.0.0, while most have 8.5.1"),
         NodeFault(.versions, .risk, "inventory.software.driver", "24.1", "driver: 24.1"),
-        NodeFault(
-            .versions, .error, "inventory.software.driver", "24.1.rc1",
-            "driver 24.1.rc1 is too old"),
+        NodeFault(.versions, .error, "inventory.software.driver", "24.1.rc1", "driver 24.1.rc1 is too old"),
         NodeFault(.versions, .unknown, "inventory.software.firmware", gap, "firmware: the tool"),
         NodeFault(
             .versions, .risk, "inventory.software.python",
@@ -124,8 +108,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         NodeFault(
             .dies, .error, "inventory.pci_functions", [["device": "d803", "count": 17]],
             "lists 16 dies instead of 17", dies: [16]),
-        NodeFault(
-            .holders, .unknown, "inventory.unread_processes", [gap], "the tool: gave no answer"),
+        NodeFault(.holders, .unknown, "inventory.unread_processes", [gap], "the tool: gave no answer"),
         NodeFault(.dies, .risk, "inventory.dies", gap, "gave no answer"),
         NodeFault(.holders, .risk, "inventory.dies", gap, "gave no answer"),
         NodeFault(.dies, .risk, "inventory.dies", refused, "ret is -8005"),
@@ -135,14 +118,9 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
             .holders, .info, "inventory.holders",
             [["pid": 99, "name": "monitor", "command": "x", "devices": ["davinci_manager"]]],
             "davinci_manager held by process 99 (monitor)"),
-        NodeFault(
-            .dies, .info, "inventory.dies.5.error_codes", ["81078603"], "health is OK: 81078603",
-            dies: [5]),
-        NodeFault(
-            .dies, .risk, "inventory.dies.5.error_codes", ["80E18402"], "health is OK: 80E18402",
-            dies: [5]),
-        NodeFault(
-            .versions, .warning, "inventory.software.firmware", missing, "firmware: not found"),
+        NodeFault(.dies, .info, "inventory.dies.5.error_codes", ["81078603"], "health is OK: 81078603", dies: [5]),
+        NodeFault(.dies, .risk, "inventory.dies.5.error_codes", ["80E18402"], "health is OK: 80E18402", dies: [5]),
+        NodeFault(.versions, .warning, "inventory.software.firmware", missing, "firmware: not found"),
         NodeFault(.versions, .risk, "inventory.software.hccl", missing, "HCCL: not found"),
         NodeFault(
             .dies, .warning, "inventory.dies.5.ecc.uncorrected", 2,
@@ -171,10 +149,8 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
             "ASCEND_MF_STORE_URL: tcp://10.20.0.2:26670, while most"),
         NodeFault(.limits, .warning, "inventory.shared_memory_bytes", 17_179_869_184, "16 GiB"),
         NodeFault(.limits, .risk, "inventory.shared_memory_bytes", 67_108_864, "0 GiB"),
-        NodeFault(
-            .limits, .warning, "inventory.open_files", ["soft": 1024, "hard": 1024], "to 1024"),
-        NodeFault(
-            .limits, .warning, "inventory.locked_memory", ["soft": 65536, "hard": 65536], "65536"),
+        NodeFault(.limits, .warning, "inventory.open_files", ["soft": 1024, "hard": 1024], "to 1024"),
+        NodeFault(.limits, .warning, "inventory.locked_memory", ["soft": 65536, "hard": 65536], "65536"),
         NodeFault(.limits, .unknown, "inventory.locked_memory", gap, "gave no answer"),
         NodeFault(.weights, .error, "inventory.weights.config_sha256", "def", "config.json: def"),
         NodeFault(
@@ -192,31 +168,24 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         ),
         NodeFault(.weights, .unknown, "inventory.weights", gap, "gave no answer"),
         NodeFault(
-            .weights, .error, "inventory.weights", missing,
-            "the directory of the weights is missing: /data/glm-5.1"),
+            .weights, .error, "inventory.weights", missing, "the directory of the weights is missing: /data/glm-5.1"),
         NodeFault(
             .fabric, .warning, "inventory.dies.3.fabric.vnic.address", "192.9.9.9",
             "virtual NIC has 192.9.9.9, but its SDID requires 192.3.3.196", dies: [3]),
         NodeFault(
             .settings, .warning, "inventory.kernel.transparent_huge_pages", "always",
             "transparent huge pages: always, while most have madvise"),
-        NodeFault(
-            .settings, .unknown, "inventory.kernel.transparent_huge_pages", gap, "gave no answer"),
-        NodeFault(
-            .settings, .warning, "inventory.kernel.governors", ["powersave"], "is powersave"),
-        NodeFault(
-            .settings, .warning, "inventory.kernel.parameters.1.value", "60", "vm.swappiness is 60"),
-        NodeFault(
-            .settings, .info, "inventory.kernel.governors", missing, "no CPU has a governor"),
+        NodeFault(.settings, .unknown, "inventory.kernel.transparent_huge_pages", gap, "gave no answer"),
+        NodeFault(.settings, .warning, "inventory.kernel.governors", ["powersave"], "is powersave"),
+        NodeFault(.settings, .warning, "inventory.kernel.parameters.1.value", "60", "vm.swappiness is 60"),
+        NodeFault(.settings, .info, "inventory.kernel.governors", missing, "no CPU has a governor"),
         NodeFault(
             .settings, .info, "untuned",
             [["wanted": "CPU governor performance", "found": "none here", "is_settable": false]],
             "CPU governor performance: none here"),
-        NodeFault(
-            .settings, .unknown, "inventory.kernel.parameters.0.value", nil, "cannot be read"),
+        NodeFault(.settings, .unknown, "inventory.kernel.parameters.0.value", nil, "cannot be read"),
         NodeFault(.settings, .warning, "inventory.kernel.release", "4.19.90", "older than 5.10"),
-        NodeFault(
-            .settings, .warning, "inventory.kernel.virtualization", "kvm", "virtual machine (kvm)"),
+        NodeFault(.settings, .warning, "inventory.kernel.virtualization", "kvm", "virtual machine (kvm)"),
         NodeFault(.settings, .unknown, "inventory.kernel.virtualization", gap, "gave no answer"),
         NodeFault(
             .settings, .warning, "untuned",
@@ -236,15 +205,13 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
             "ASCEND_HOME_PATH, sourced: /opt/cann, while most have /usr/local/Ascend/cann"),
         NodeFault(
             .environment, .warning, "inventory.environment.variables.1.name", "ASCEND_HOME",
-            "ASCEND_HOME, sourced: /usr/local/Ascend/cann, while most have none; "
-                + "also ASCEND_HOME_PATH"),
+            "ASCEND_HOME, sourced: /usr/local/Ascend/cann, while most have none; " + "also ASCEND_HOME_PATH"),
         NodeFault(
             .environment, .warning, "inventory.environment",
             ["unknown": "not-installed", "subject": "x", "detail": "", "complaint": nil],
             "there is no set_env.sh"),
         NodeFault(.environment, .unknown, "inventory.environment", gap, "gave no answer"),
-        NodeFault(
-            .hostName, .warning, "inventory.own_addresses_in_hosts", ["127.0.1.1"], "127.0.1.1"),
+        NodeFault(.hostName, .warning, "inventory.own_addresses_in_hosts", ["127.0.1.1"], "127.0.1.1"),
     ]
 }
 
@@ -255,8 +222,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         #expect(try worst(of: .settings, node) == .info)
     }
 
-    @Test func `settings that were already compared with the profile are not checked again`() throws
-    {
+    @Test func `settings that were already compared with the profile are not checked again`() throws {
         let cluster = try Healthy.cluster("inventory.kernel.parameters.1.value", "60")
         let nodes = try cluster.answered.map { told in
             let json = told.found.json.setting(["untuned"], to: [])
@@ -313,8 +279,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
                 json = json.setting(place + ["server_index"], to: 1)
                 json = json.setting(place + ["super_pod_id"], to: pod.json)
             }
-            return ExaminedNode(
-                NodeID("node-\(number)"), .examined(try NodeExamination(json: json)))
+            return ExaminedNode(NodeID("node-\(number)"), .examined(try NodeExamination(json: json)))
         }
         let found = DoctorReport(of: ClusterExamination(nodes: nodes)).findings
             .filter { $0.evidence.contains("the same server index") }
@@ -322,15 +287,13 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
     }
 
     @Test func `a die on the bus without a device file is no fault of the hardware`() throws {
-        let cluster = try Healthy.cluster(
-            "inventory.pci_functions", [["device": "d803", "count": 17]])
+        let cluster = try Healthy.cluster("inventory.pci_functions", [["device": "d803", "count": 17]])
         let found = DoctorReport(of: cluster).findings.first { $0.check == .dies }
         #expect(found?.remedy.hasPrefix("in a container") == true)
     }
 
     @Test func `a failed connection between two nodes names both`() throws {
-        let cluster = ClusterExamination(
-            nodes: try Healthy.cluster().nodes, dials: [Healthy.dial("timed out")])
+        let cluster = ClusterExamination(nodes: try Healthy.cluster().nodes, dials: [Healthy.dial("timed out")])
         let found = DoctorReport(of: cluster).findings.filter { $0.check == .reachability }
         #expect(found.map(\.severity) == [.error])
         #expect(found[0].evidence == "cannot reach 10.20.0.2:8000 of node-2: timed out")
@@ -352,8 +315,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
             .filter { $0.check == .reachability }
         #expect(
             found.map(\.evidence) == [
-                "cannot reach 10.20.0.3:60031 of node-3 (prefill-0 HCCL takes one of 60000-60031): "
-                    + "timed out"
+                "cannot reach 10.20.0.3:60031 of node-3 (prefill-0 HCCL takes one of 60000-60031): " + "timed out"
             ])
         #expect(found.first?.remedy.contains("all of 60000-60031 must be open") == true)
     }
@@ -378,8 +340,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
     @Test func `a node that does not answer is reported`() throws {
         let nodes = try Healthy.cluster().nodes
         let silent = ExaminedNode(NodeID("node-4"), .silent("did not answer in time"))
-        let doctorReport = DoctorReport(
-            of: ClusterExamination(nodes: nodes + [silent], dials: [Healthy.dial()]))
+        let doctorReport = DoctorReport(of: ClusterExamination(nodes: nodes + [silent], dials: [Healthy.dial()]))
         let found = doctorReport.findings.filter { $0.check == .answers }
         #expect(found.map(\.node) == [NodeID("node-4")] && doctorReport.worst == .error)
         let none = DoctorReport(of: ClusterExamination(nodes: [silent]))
@@ -401,10 +362,8 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
                 == "it is unknown whether tcp://10.20.0.1:26670 is on a prefill node: node-1 did not answer"
         )
         #expect(store(others).map(\.severity) == [.error])
-        // This node has answered and has no prefill shard. So it does not matter which other nodes
-        // are silent.
-        let decode = try Healthy.node(1).json.setting(
-            "shards.0.role".split(separator: ".")[...], to: "decode")
+        // This node has answered and has no prefill shard. So it does not matter which other nodes are silent.
+        let decode = try Healthy.node(1).json.setting("shards.0.role".split(separator: ".")[...], to: "decode")
         let told = ExaminedNode(NodeID("node-4"), .examined(try NodeExamination(json: decode)))
         #expect(store([silent, told] + others).map(\.severity) == [.error])
     }
@@ -412,9 +371,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
     @Test(arguments: [
         ("sglang", Severity.warning), ("rehearsal", .unknown), ("command", .unknown),
     ])
-    func `a missing SGLang is a warning only if the deployment uses it`(
-        engine: String, severity: Severity
-    ) throws {
+    func `a missing SGLang is a warning only if the deployment uses it`(engine: String, severity: Severity) throws {
         let packages = "inventory.software.python".split(separator: ".")[...]
         let nodes = try Healthy.cluster().answered.map { told in
             let json = told.found.json.setting(["engine"], to: .string(engine))
@@ -460,8 +417,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
             "pid": 4711, "name": "python3", "command": "x", "devices": ["davinci5"],
         ]
         let path = "inventory.holders"
-        var node = try Healthy.node(1).json.setting(
-            path.split(separator: ".")[...], to: [holder])
+        var node = try Healthy.node(1).json.setting(path.split(separator: ".")[...], to: [holder])
         #expect(try worst(of: .holders, node) == .risk, "it uses no memory of the die")
         node = node.setting(["own_processes"], to: [4711])
         #expect(try worst(of: .holders, node) == .ok)
@@ -478,8 +434,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
 
     @Test func `ports are checked only where the plan uses them`() throws {
         var node = try Healthy.node(1).json
-        node = node.setting(
-            "inventory.kernel.reserved_ports".split(separator: ".")[...], to: [])
+        node = node.setting("inventory.kernel.reserved_ports".split(separator: ".")[...], to: [])
         #expect(try worst(of: .ports, node) == .warning)
         // HCCL searches another range, below the ports of outgoing connections.
         let elsewhere = PortRange(first: 20000, last: 20031).map(\.json) ?? .null
@@ -513,9 +468,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
     }
 
     @Test
-    func `a process that holds a die's device file is found even if npu-smi does not list it`()
-        throws
-    {
+    func `a process that holds a die's device file is found even if npu-smi does not list it`() throws {
         func holder(_ processID: Int, _ devices: JSONValue) -> JSONValue {
             ["pid": processID.json, "name": "python3", "command": "x", "devices": devices]
         }
@@ -544,14 +497,10 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
         (NodeFault.forbidden, .unknown),
         (NodeFault.missing, .unknown),
     ])
-    func `dies that exist but cannot be listed are reported`(
-        gap: JSONValue, severity: Severity
-    ) throws {
-        let blind = try Healthy.node(1).json.setting(
-            "inventory.dies".split(separator: ".")[...], to: gap)
+    func `dies that exist but cannot be listed are reported`(gap: JSONValue, severity: Severity) throws {
+        let blind = try Healthy.node(1).json.setting("inventory.dies".split(separator: ".")[...], to: gap)
         #expect(try worst(of: .dies, blind) == severity)
-        #expect(
-            try doctorReport(blind).unexamined == (severity == .risk ? [] : [NodeID("node-1")]))
+        #expect(try doctorReport(blind).unexamined == (severity == .risk ? [] : [NodeID("node-1")]))
         let bare = blind.setting("inventory.device_files".split(separator: ".")[...], to: [])
         #expect(try worst(of: .dies, bare) == .warning, "the bus still shows the dies")
         #expect(try doctorReport(bare).unexamined.isEmpty)
@@ -565,8 +514,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
 
     @Test func `device memory is compared with the idle value that the node has measured`() throws {
         let path = "inventory.dies.9.memory".split(separator: ".")[...]
-        var node = try Healthy.node(1).json.setting(
-            path, to: ["used_mb": 4500, "total_mb": 65536])
+        var node = try Healthy.node(1).json.setting(path, to: ["used_mb": 4500, "total_mb": 65536])
         #expect(try worst(of: .holders, node) == .ok)
         node = node.setting(["idle", "least"], to: [["die": 9, "used_megabytes": 3100]])
         #expect(try worst(of: .holders, node) == .risk)

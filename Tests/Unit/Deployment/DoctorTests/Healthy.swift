@@ -137,8 +137,7 @@ enum Healthy {
                 NodeID("node-\(number)"), .examined(try NodeExamination(json: json)),
                 clockAhead: number == 3 ? clockAhead : .zero)
         }
-        return ClusterExamination(
-            nodes: nodes, dials: [dial()], pings: [ping(.known(true), "3 of 3 came back")])
+        return ClusterExamination(nodes: nodes, dials: [dial()], pings: [ping(.known(true), "3 of 3 came back")])
     }
 
     static func dial(_ failure: String? = nil) -> Dial {
@@ -169,9 +168,7 @@ extension JSONValue {
         }
         return .object(
             (objectValue ?? []).map { member in
-                member.name == first
-                    ? Member(member.name, member.value.setting(path.dropFirst(), to: value))
-                    : member
+                member.name == first ? Member(member.name, member.value.setting(path.dropFirst(), to: value)) : member
             })
     }
 }

@@ -11,9 +11,7 @@ import Testing
         DoctorReport(of: try Healthy.cluster(path, value))
     }
 
-    private func alarms(_ codes: JSONValue = ["80E18402"], health: JSONValue = "Alarm") throws
-        -> DoctorReport
-    {
+    private func alarms(_ codes: JSONValue = ["80E18402"], health: JSONValue = "Alarm") throws -> DoctorReport {
         let node = [5, 6].reduce(try Healthy.node(1).json) { json, die in
             json.setting(["inventory", "dies", "\(die)", "health"], to: health)
                 .setting(["inventory", "dies", "\(die)", "error_codes"], to: codes)
@@ -22,9 +20,7 @@ import Testing
         return DoctorReport(of: ClusterExamination(nodes: [examined]))
     }
 
-    @Test func `an error prevents the launch and is reported with node, die, evidence and remedy`()
-        throws
-    {
+    @Test func `an error prevents the launch and is reported with node, die, evidence and remedy`() throws {
         let gate = try alarms().gate()
         #expect(gate.map(\.effect) == [.blocks, .blocks])
         #expect(gate[0].node == NodeID("node-1") && gate[0].dies == [DieID(5)])
@@ -38,9 +34,7 @@ import Testing
         (["8C084E00"], .risk), (["A4025021", "8C03A000"], .error), (["12345678"], .warning),
         (["A4025021", "12345678"], .warning),
     ])
-    func `the codes of a die decide, and not the word for its health`(
-        codes: [String], severity: Severity
-    ) throws {
+    func `the codes of a die decide, and not the word for its health`(codes: [String], severity: Severity) throws {
         for health in ["Warning", "Critical"] {
             #expect(try alarms(codes.json, health: health.json).worst(of: .dies) == severity)
         }
@@ -50,21 +44,16 @@ import Testing
         ("nohup.out", Severity.warning), ("README.md", .warning), ("tokenizer.model", .warning),
         ("z.safetensors", .error),
     ])
-    func `a surplus file prevents a launch only if it is a shard`(name: String, severity: Severity)
-        throws
-    {
+    func `a surplus file prevents a launch only if it is a shard`(name: String, severity: Severity) throws {
         var files = try #require(try Healthy.node(3).inventory.weights.value?.files)
         files.append(.init(name: name, bytes: 7, fingerprint: "ee"))
-        #expect(
-            try doctorReport("inventory.weights.files", files.json).worst(of: .weights) == severity)
+        #expect(try doctorReport("inventory.weights.files", files.json).worst(of: .weights) == severity)
     }
 
-    @Test func `one closed port does not prevent a launch, but a node that is cut off does`() throws
-    {
+    @Test func `one closed port does not prevent a launch, but a node that is cut off does`() throws {
         func blocks(_ failures: [String?]) throws -> Bool {
             let cluster = ClusterExamination(
-                nodes: try Healthy.cluster().nodes, dials: failures.map(Healthy.dial),
-                isOneGroup: true)
+                nodes: try Healthy.cluster().nodes, dials: failures.map(Healthy.dial), isOneGroup: true)
             return cluster.gate(accepting: []).contains { $0.effect == .blocks }
         }
         #expect(try !blocks(["timed out", nil]) && blocks(["timed out", "timed out"]))
@@ -134,36 +123,27 @@ import Testing
     ) throws {
         var cluster = ClusterExamination(nodes: try Healthy.cluster().nodes)
         for (node, version) in zip(cluster.nodes, memfabric) {
-            cluster.software[node.node] = InstalledSoftware(
-                sglang: .known(sglang), memfabric: .known(version))
+            cluster.software[node.node] = InstalledSoftware(sglang: .known(sglang), memfabric: .known(version))
         }
         #expect(DoctorReport(of: cluster).worst(of: .versions) == severity)
-        #expect(
-            cluster.gate(accepting: []).contains { $0.effect == .blocks } == (severity == .error))
+        #expect(cluster.gate(accepting: []).contains { $0.effect == .blocks } == (severity == .error))
     }
 
-    @Test func `a command that SGLang refuses prevents the launch, but an unread one does not`()
-        throws
-    {
+    @Test func `a command that SGLang refuses prevents the launch, but an unread one does not`() throws {
         func gate(_ commands: Fact<[ReadCommand]>) throws -> [GateFinding] {
             let cluster = ClusterExamination(
-                nodes: try Healthy.cluster().nodes,
-                preflights: [NodeFact(NodeID("node-2"), commands)])
+                nodes: try Healthy.cluster().nodes, preflights: [NodeFact(NodeID("node-2"), commands)])
             return DoctorReport(of: cluster).gate().filter { $0.check == .versions }
         }
         let gap = Gap(.timedOut, "python3", "gave no answer")
         #expect(try gate(.known([ReadCommand("decode-0/0", .known([]))])).isEmpty)
         let refused = try gate(
             .known([
-                ReadCommand(
-                    "decode-0/0",
-                    .known([SoftwareFault(.command, "error: unrecognized arguments: --x")]))
+                ReadCommand("decode-0/0", .known([SoftwareFault(.command, "error: unrecognized arguments: --x")]))
             ]))
         #expect(refused.map(\.effect) == [.blocks] && refused[0].check == .versions)
         #expect(refused[0].node == NodeID("node-2") && !refused[0].remedy.isEmpty)
-        #expect(
-            refused[0].evidence
-                == "SGLang rejects the command of decode-0/0: error: unrecognized arguments: --x")
+        #expect(refused[0].evidence == "SGLang rejects the command of decode-0/0: error: unrecognized arguments: --x")
         let silent = try gate(.known([ReadCommand("decode-0/0", .unknown(gap))]))
         #expect(try silent.map(\.effect) == [.unknown] && gate(.unknown(gap)).count == 1)
         for command in [
@@ -179,8 +159,7 @@ import Testing
             AcceptedFinding(check: .tls),
             AcceptedFinding(check: .dies, node: NodeID("a"), die: DieID(3)),
         ] {
-            #expect(
-                try AcceptedFinding(json: JSONValue(parsing: accepted.json.compact)) == accepted)
+            #expect(try AcceptedFinding(json: JSONValue(parsing: accepted.json.compact)) == accepted)
         }
     }
 }

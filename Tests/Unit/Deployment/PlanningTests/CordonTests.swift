@@ -13,8 +13,7 @@ import Testing
     }
 
     private func candidates(
-        _ count: Int, cordoned: Set<Int> = [], draining: Set<Int> = [], down: Set<Int> = [],
-        pods: [String?] = []
+        _ count: Int, cordoned: Set<Int> = [], draining: Set<Int> = [], down: Set<Int> = [], pods: [String?] = []
     ) -> [Candidate] {
         nodes(count, down: down, pods: pods).enumerated().map { index, node in
             Candidate(
@@ -35,8 +34,7 @@ import Testing
         #expect(after.groups == before.groups)
     }
 
-    @Test func `each rank of a drained node moves to a spare node, and no other rank moves`() throws
-    {
+    @Test func `each rank of a drained node moves to a spare node, and no other rank moves`() throws {
         let before = try plan(profile, nodes(6))
         let after = try plan(profile, candidates(6, draining: [2]), after: before)
         #expect(told(after) == "prefill-0: n1 n5; decode-0: n3 n4; router: n1; spares: n6")
@@ -61,15 +59,12 @@ import Testing
 
     @Test func `a cordoned spare node does not take the rank of a lost node`() throws {
         let before = try plan(profile, nodes(6))
-        let after = try plan(
-            profile, candidates(6, cordoned: [5], down: [3]), after: before)
+        let after = try plan(profile, candidates(6, cordoned: [5], down: [3]), after: before)
         #expect(told(after) == "prefill-0: n1 n2; decode-0: n6 n4; router: n1")
     }
 
     @Test func `a cordoned node without a rank does not count as usable`() throws {
-        #expect(
-            failure(profile, candidates(5, cordoned: [2], draining: [4]))
-                == .notEnoughNodes(needed: 4, usable: 3))
+        #expect(failure(profile, candidates(5, cordoned: [2], draining: [4])) == .notEnoughNodes(needed: 4, usable: 3))
     }
 
     @Test func `a group without nodes gets the only spare before a drain does`() throws {
@@ -78,8 +73,7 @@ import Testing
         #expect(told(after) == "prefill-0: n1 n2; decode-0: n3 n5; router: n1")
     }
 
-    @Test func `a group without nodes does not return to a node that was drained meanwhile`() throws
-    {
+    @Test func `a group without nodes does not return to a node that was drained meanwhile`() throws {
         let lost = try plan(profile, nodes(4, down: [4]), after: plan(profile, nodes(4)))
         let after = try plan(profile, candidates(4, draining: [4]), after: lost)
         #expect(after.unplaced.map(\.name.name) == ["decode-0"])

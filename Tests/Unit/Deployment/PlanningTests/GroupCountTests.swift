@@ -36,16 +36,12 @@ import Testing
         ("router: {arguments: {--prefill: ['{prefill_url}', none]}}", ["router"]),
         ("benchmark: {arguments: {--seed: 7}}", []),
     ])
-    func `an override changes only the groups whose command it changes`(
-        overrides: String, groups: [String]
-    ) throws {
+    func `an override changes only the groups whose command it changes`(overrides: String, groups: [String]) throws {
         let overrides = try ProfileOverrides(overrides, file: "test")
         #expect(try changed { $0.profile = try $0.profile.applying(overrides) } == groups)
     }
 
-    @Test func `other weights change every engine, and another engine program changes every group`()
-        throws
-    {
+    @Test func `other weights change every engine, and another engine program changes every group`() throws {
         #expect(try changed { $0.modelPath = "/new" }.count { $0 != "router" } == 5)
         #expect(try changed { $0.engine = .command(["wrapper"]) }.count == 6)
     }
@@ -56,8 +52,7 @@ import Testing
     }
 
     /// If this fails, an upgrade of glm-agent restarts all groups.
-    @Test func `the launch hash of a published deployment stays the same in every version`() throws
-    {
+    @Test func `the launch hash of a published deployment stays the same in every version`() throws {
         let hashes = try plan(mixed, nodes(2)).groups.map(\.launchHash.value)
         #expect(hashes == [7_284_644_596_019_272_126])
     }
@@ -70,12 +65,14 @@ import Testing
     @Test func `with too few nodes, each role gets one group before a role gets a second`() throws {
         #expect(
             told(try plan(four, nodes(4)))
-                == "prefill-0: n1; prefill-1: n4; decode-0: n2 n3; router: n1; prefill-2 does not fit; prefill-3 does not fit"
+                == """
+                prefill-0: n1; prefill-1: n4; decode-0: n2 n3; router: n1; prefill-2 does not fit; \
+                prefill-3 does not fit
+                """
         )
     }
 
-    @Test func `a node that returns goes to a role without a group, whichever group had it`() throws
-    {
+    @Test func `a node that returns goes to a role without a group, whichever group had it`() throws {
         let two = try shape(prefill: (2, 2), decode: (1, 2))
         let lost = try plan(two, nodes(6, down: [4, 5, 6]), after: plan(two, nodes(6)))
         #expect(
@@ -83,8 +80,7 @@ import Testing
                 == "prefill-0: n1 n2; decode-0: n3 n4; router: n1; prefill-1 does not fit")
     }
 
-    @Test func `each router has a node of its own, and keeps it when another router moves`() throws
-    {
+    @Test func `each router has a node of its own, and keeps it when another router moves`() throws {
         let three = four.scaled(to: [.router: 3])
         let first = try plan(three, nodes(6))
         #expect(told(first).hasSuffix("router: n1; router-1: n2; router-2: n3"))

@@ -8,8 +8,7 @@ import Testing
 @Suite struct HarmlessSettingsTests {
     private static let node = NodeID("node-1")
     private static let keyFile = "/etc/glm-agent/api-key"
-    private static let plain = Deployment(
-        profile: ProfileCatalog.published[0], modelPath: "/data/glm", engine: .sglang)
+    private static let plain = Deployment(profile: ProfileCatalog.published[0], modelPath: "/data/glm", engine: .sglang)
 
     /// Adds one setting. A line has its place, its name and its values. Spaces separate them.
     private func changed(_ line: String, in deployment: Deployment = Self.plain) -> Deployment {
@@ -36,8 +35,7 @@ import Testing
     }
 
     private func refusal(
-        to deployment: Deployment, own: Deployment = Self.plain,
-        _ lists: [AllowList: [String]] = [:]
+        to deployment: Deployment, own: Deployment = Self.plain, _ lists: [AllowList: [String]] = [:]
     ) -> AllowanceRefusal? {
         Allowance(own: own, lists: lists).refusal(to: deployment, on: Self.node)
     }
@@ -92,15 +90,11 @@ import Testing
         "variable BASH_ENV 7", "variable ENV 7", "variable SGLANG_X {inherited}",
         "variable GLM_REHEARSAL_API_KEY 7", "unset PYTHONNOUSERSITE",
     ])
-    func `a setting that is not known to be harmless needs the entry that the refusal prints`(
-        line: String
-    ) {
+    func `a setting that is not known to be harmless needs the entry that the refusal prints`(line: String) {
         let (deployment, entry) = (changed(line), String(line.split(separator: " ")[1]))
         #expect(refusal(to: deployment) == unlisted(entry))
         #expect(refusal(to: deployment, [.settings: [entry]]) == nil)
-        #expect(
-            refusal(to: changed("engine --random-seed 1", in: deployment), own: deployment) == nil
-        )
+        #expect(refusal(to: changed("engine --random-seed 1", in: deployment), own: deployment) == nil)
 
         var fallback = Self.plain
         fallback.fallbacks = [deployment.profile]
@@ -113,9 +107,7 @@ import Testing
     ])
     func `a flag cannot hide among the values of an allowed one`(values: String) {
         let deployment = changed("engine --weight-version \(values)")
-        #expect(
-            refusal(to: deployment, [.settings: ["--weight-version"]])
-                == unlisted("--forward-hooks"))
+        #expect(refusal(to: deployment, [.settings: ["--weight-version"]]) == unlisted("--forward-hooks"))
     }
 
     @Test func `a flag cannot hide behind an allowed program`() {
@@ -159,8 +151,7 @@ import Testing
         for profile in ProfileCatalog.published {
             for router in SGLang.known.routers {
                 var deployment = Self.plain
-                deployment.profile = try profile.behind(.balancer(port: 6688), keyFile: nil)
-                    .withRouter(router.command)
+                deployment.profile = try profile.behind(.balancer(port: 6688), keyFile: nil).withRouter(router.command)
                 #expect(refusal(to: deployment) == nil, "\(profile.name), \(router.name)")
             }
         }
@@ -170,7 +161,6 @@ import Testing
         let newest = [CommandGrammar.engines, CommandGrammar.routers].compactMap {
             $0.last?.version
         }
-        #expect(
-            HarmlessSettings.known.reviewed == newest, "read the new arguments for harmless.yaml")
+        #expect(HarmlessSettings.known.reviewed == newest, "read the new arguments for harmless.yaml")
     }
 }

@@ -6,9 +6,7 @@ import Profiles
 import Testing
 
 @Suite struct LaunchDifferenceTests {
-    private func spec(
-        _ environment: [(String, String)], _ argv: [String], unset: [String] = []
-    ) -> LaunchSpec {
+    private func spec(_ environment: [(String, String)], _ argv: [String], unset: [String] = []) -> LaunchSpec {
         LaunchSpec(
             node: NodeID("n1"), group: GroupName("prefill-0"), role: .prefill, rank: .master,
             environment: environment.map { NamedValue($0.0, $0.1) }, unset: unset,

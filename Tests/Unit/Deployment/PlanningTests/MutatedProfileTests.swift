@@ -1,5 +1,5 @@
-// An operator writes the profile. Whatever it contains, it is refused with a reason, or it can be
-// planned, launched and rendered. No profile may crash the program.
+// An operator writes the profile. Whatever it contains, it is refused with a reason, or it can be planned, launched and
+// rendered. No profile may crash the program.
 
 import Base
 import Planning
@@ -30,8 +30,7 @@ import Testing
         #expect((try? Profile.parse(damaged.yaml, file: "again")) == damaged, "seed \(seed)")
         let count = damaged.groupShapes.map(\.nodes).reduce(0, +)
         guard let plan = try? damaged.plan(on: nodes(count)) else { return }
-        let rendered = try RenderedPlan(
-            profile: damaged, modelPath: "/w", plan: plan, interface: { _ in "eth0" })
+        let rendered = try RenderedPlan(profile: damaged, modelPath: "/w", plan: plan, interface: { _ in "eth0" })
         #expect(!rendered.scripts.isEmpty, "seed \(seed)")
     }
 

@@ -12,25 +12,17 @@ import Testing
         profile = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
     }
 
-    private func reasons(
-        _ plan: Plan, after previous: Plan?, on candidates: [Candidate]
-    ) -> [PlanExplanation.Reason] {
+    private func reasons(_ plan: Plan, after previous: Plan?, on candidates: [Candidate]) -> [PlanExplanation.Reason] {
         PlanExplanation(plan: plan, previous: previous, candidates: candidates).ranks.map(\.reason)
     }
 
-    @Test func `the first plan follows the configured order, with the router beside prefill-0`()
-        throws
-    {
+    @Test func `the first plan follows the configured order, with the router beside prefill-0`() throws {
         let first = try plan(profile, nodes(5))
         let router = PlanExplanation.Reason.besideMaster(of: GroupName("prefill-0"))
-        #expect(
-            reasons(first, after: nil, on: nodes(5))
-                == Array(repeating: .configuredOrder, count: 4) + [router])
+        #expect(reasons(first, after: nil, on: nodes(5)) == Array(repeating: .configuredOrder, count: 4) + [router])
     }
 
-    @Test func `if the previous plan is unknown, the explanation says so and does not guess`()
-        throws
-    {
+    @Test func `if the previous plan is unknown, the explanation says so and does not guess`() throws {
         let later = try plan(profile, nodes(4), after: plan(profile, nodes(4)))
         #expect(reasons(later, after: nil, on: nodes(4)) == Array(repeating: .unknown, count: 5))
     }
@@ -39,9 +31,7 @@ import Testing
         let first = try plan(profile, nodes(4))
         let others = nodes(5).filter { $0.node != NodeID("n2") }
         let second = try plan(profile, others, after: first)
-        #expect(
-            reasons(second, after: first, on: others)[1]
-                == .moved(from: NodeID("n2"), because: .notConfigured))
+        #expect(reasons(second, after: first, on: others)[1] == .moved(from: NodeID("n2"), because: .notConfigured))
     }
 
     @Test func `if a planned move did not happen, its spare node is not called unusable`() throws {
@@ -49,9 +39,7 @@ import Testing
         let others = nodes(5).filter { $0.node != NodeID("n2") }
         let moved = try plan(profile, others, after: first)
         let back = try plan(profile, nodes(5), after: first)
-        #expect(
-            reasons(back, after: moved, on: nodes(5))[1]
-                == .moved(from: NodeID("n5"), because: .notMoved))
+        #expect(reasons(back, after: moved, on: nodes(5))[1] == .moved(from: NodeID("n5"), because: .notMoved))
     }
 
     @Test func `the explanation names groups that the new profile no longer has`() throws {

@@ -8,16 +8,13 @@ import Testing
         _ profile: Profile, _ plan: Plan, _ group: String, _ rank: Int, generation: UInt64 = 1
     ) throws -> [Int] {
         let planned = try #require(plan.group(GroupName(group)))
-        let map = PortMap(
-            profile: profile, group: planned, rank: NodeRank(rank),
-            generation: Generation(generation))
+        let map = PortMap(profile: profile, group: planned, rank: NodeRank(rank), generation: Generation(generation))
         let address = planned.ranks[rank].address
         if group != "router" { #expect(map.mustBeFree.allSatisfy { $0.host == address }) }
         return map.mustBeFree.map { Int($0.port) }
     }
 
-    @Test func `a launch requires each port of SGLang to be free on the node that binds it`() throws
-    {
+    @Test func `a launch requires each port of SGLang to be free on the node that binds it`() throws {
         let profile = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
         let made = try plan(profile, nodes(4))
         let block = Array(5000...5006) + [5013]
@@ -28,9 +25,7 @@ import Testing
         #expect(try ports(profile, made, "router", 0) == [6688, 29000])
     }
 
-    @Test func `each generation uses another dist-init port, and the first uses the published one`()
-        throws
-    {
+    @Test func `each generation uses another dist-init port, and the first uses the published one`() throws {
         let profile = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
         let made = try plan(profile, nodes(4))
         let group = try #require(made.group(GroupName("decode-0")))
@@ -47,13 +42,10 @@ import Testing
         #expect(spec.argv.contains("10.0.0.3:5032"))
     }
 
-    @Test func `an engine on a single node without dist-init uses ports above its HTTP port`()
-        throws
-    {
+    @Test func `an engine on a single node without dist-init uses ports above its HTTP port`() throws {
         let profile = try single(", --dp-size: 8, --enable-dp-attention: true")
         let made = try plan(profile, nodes(1))
-        #expect(
-            try ports(profile, made, "mixed-0", 0) == [30000] + Array(30233...30239) + [30246])
+        #expect(try ports(profile, made, "mixed-0", 0) == [30000] + Array(30233...30239) + [30246])
     }
 
     @Test func `the error for a port collision names both groups and the port`() throws {
@@ -70,20 +62,15 @@ import Testing
                 arguments: {--pp-size: 2}
             """, file: "sharers.yaml")
         #expect(
-            failure(profile, nodes(3))
-                == .portCollision(
-                    first: "prefill-0 HTTP", second: "prefill-1 HTTP", port: 8000))
+            failure(profile, nodes(3)) == .portCollision(first: "prefill-0 HTTP", second: "prefill-1 HTTP", port: 8000))
     }
 
-    @Test func `a rank searches the port ranges of HCCL and, with a transfer store, of memfabric`()
-        throws
-    {
+    @Test func `a rank searches the port ranges of HCCL and, with a transfer store, of memfabric`() throws {
         let profile = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
         #expect(profile.store != nil)
         let plan = try profile.plan(on: nodes(6))
         for group in plan.groups {
-            let map = PortMap(
-                profile: profile, group: group, rank: .master, generation: Generation(1))
+            let map = PortMap(profile: profile, group: group, rank: .master, generation: Generation(1))
             let shape = profile.groupShapes.first { $0.name == group.name }
             let ranges = group.role.isEngine ? (shape?.hcclPorts ?? []) + [15000...25000] : []
             #expect(map.searched.map(\.ports) == ranges, "\(group.name)")

@@ -28,8 +28,7 @@ import Testing
             again.groups[index].activity = activities[held.group.name] ?? .serving
         }
         #expect(
-            Scheduler.schedule(deployment, on: candidates, keeping: again).groups == after.groups,
-            "the plan is stable")
+            Scheduler.schedule(deployment, on: candidates, keeping: again).groups == after.groups, "the plan is stable")
         let groups = after.groups.filter(\.role.isEngine).map {
             "\($0.name): \($0.ranks.map(\.node.name).joined(separator: " "))"
         }
@@ -40,59 +39,37 @@ import Testing
         arguments: [
             ([6: .unusable], [:], "prefill-0: n1; prefill-1: n2; prefill-2: n3; decode-0: n5 n4"),
             ([5: .unusable, 6: .unusable], [:], "prefill-0: n1; prefill-1: n2; decode-0: n3 n4"),
-            (
-                [6: .unusable], ["prefill-1": .loading],
-                "prefill-0: n1; prefill-2: n3; prefill-3: n4; decode-0: n5 n2"
-            ),
+            ([6: .unusable], ["prefill-1": .loading], "prefill-0: n1; prefill-2: n3; prefill-3: n4; decode-0: n5 n2"),
             (
                 [6: .unusable], ["prefill-0": .stopped, "prefill-1": .loading],
                 "prefill-1: n2; prefill-2: n3; prefill-3: n4; decode-0: n5 n1"
             ),
-            (
-                [6: .unusable, 4: .ineligible], [:],
-                "prefill-0: n1; prefill-1: n2; prefill-3: n4; decode-0: n5 n3"
-            ),
-            (
-                [6: .avoided], [:],
-                "prefill-0: n1; prefill-1: n2; prefill-2: n3; prefill-3: n6; decode-0: n5 n4"
-            ),
+            ([6: .unusable, 4: .ineligible], [:], "prefill-0: n1; prefill-1: n2; prefill-3: n4; decode-0: n5 n3"),
+            ([6: .avoided], [:], "prefill-0: n1; prefill-1: n2; prefill-2: n3; prefill-3: n6; decode-0: n5 n4"),
             ([6: .recovering], [:], "prefill-0: n1; prefill-1: n2; prefill-2: n3; decode-0: n5 n4"),
             // Nothing is taken for a group that the operator has stopped, or if it would not be enough.
-            (
-                [6: .unusable], ["decode-0": .stopped],
-                "prefill-0: n1; prefill-1: n2; prefill-2: n3; prefill-3: n4"
-            ),
-            (
-                [3: .unusable, 4: .unusable, 5: .unusable, 6: .unusable], [:],
-                "prefill-0: n1; prefill-1: n2"
-            ),
+            ([6: .unusable], ["decode-0": .stopped], "prefill-0: n1; prefill-1: n2; prefill-2: n3; prefill-3: n4"),
+            ([3: .unusable, 4: .unusable, 5: .unusable, 6: .unusable], [:], "prefill-0: n1; prefill-1: n2"),
         ] as [([Int: Candidate.Eligibility], [String: Holding.Activity], String)])
     func `decode takes the nodes of the prefill groups that lose least`(
-        changed: [Int: Candidate.Eligibility], activities: [String: Holding.Activity],
-        expected: String
+        changed: [Int: Candidate.Eligibility], activities: [String: Holding.Activity], expected: String
     ) throws {
-        #expect(
-            try engines(shape(prefill: (4, 1), decode: (1, 2)), on: 6, changed, activities).text
-                == expected)
+        #expect(try engines(shape(prefill: (4, 1), decode: (1, 2)), on: 6, changed, activities).text == expected)
     }
 
     @Test func `prefill takes a node of decode if decode has several groups`() throws {
         let profile = try shape(prefill: (1, 1), decode: (2, 2))
-        #expect(
-            try engines(profile, on: 5, [1: .unusable]).text == "prefill-0: n4; decode-0: n2 n3")
+        #expect(try engines(profile, on: 5, [1: .unusable]).text == "prefill-0: n4; decode-0: n2 n3")
     }
 
     @Test func `a recovering node is used if a role would have no group without it`() throws {
         let profile = try shape(prefill: (1, 2), decode: (1, 2))
-        #expect(
-            try engines(profile, on: 4, [4: .recovering]).text
-                == "prefill-0: n1 n2; decode-0: n3 n4")
+        #expect(try engines(profile, on: 4, [4: .recovering]).text == "prefill-0: n1 n2; decode-0: n3 n4")
     }
 
     @Test(arguments: [1, 6])
     func `without a shared store, a lost node changes no other assignment`(lost: Int) throws {
-        let (_, after, before) = try engines(
-            shape(prefill: (4, 1), decode: (1, 2)), on: 6, [lost: .unusable])
+        let (_, after, before) = try engines(shape(prefill: (4, 1), decode: (1, 2)), on: 6, [lost: .unusable])
         for name in ["prefill-1", "prefill-2"].map({ GroupName($0) }) {
             #expect(after.group(name) == before.group(name))
         }

@@ -1,5 +1,5 @@
-// Every launch spec equals the published script, except for the listed deviations. A listed
-// deviation without effect fails the test, just like an unlisted difference.
+// Every launch spec equals the published script, except for the listed deviations. A listed deviation without effect
+// fails the test, just like an unlisted difference.
 
 import Base
 import Planning
@@ -8,23 +8,18 @@ import Testing
 
 @Suite struct PublicationTests {
     @Test(arguments: ProfileCatalog.firstPage)
-    func `each published profile runs the published commands, apart from listed deviations`(
-        name: String
-    ) throws {
+    func `each published profile runs the published commands, apart from listed deviations`(name: String) throws {
         let profile = try ProfileCatalog.profile(named: name)
         let fixture = try PublishedFixture(profile.name)
         #expect(profile.published?.heading == fixture.heading)
         var comparison = Comparison(profile: profile, fixture: fixture)
         try comparison.compareAll()
         #expect(comparison.unlisted == [], "differences that no deviation tells")
-        let idle = Set(profile.deviations.map(\.place.description)).subtracting(
-            comparison.effective)
+        let idle = Set(profile.deviations.map(\.place.description)).subtracting(comparison.effective)
         #expect(idle == [], "deviations without effect")
     }
 
-    @Test func `the comparison detects a deviation without effect and one with a wrong value`()
-        throws
-    {
+    @Test func `the comparison detects a deviation without effect and one with a wrong value`() throws {
         let name = ProfileCatalog.names[0]
         let published = try ProfileCatalog.profile(named: name)
         let changed = try Profile.parse(
@@ -62,9 +57,7 @@ import Testing
             ])
     }
 
-    @Test func `if one proxy variable is unset, the variables for all protocols are unset too`()
-        throws
-    {
+    @Test func `if one proxy variable is unset, the variables for all protocols are unset too`() throws {
         func spec(_ unset: [String]) -> LaunchSpec {
             LaunchSpec(
                 node: NodeID("a"), group: GroupName("mixed-0"), role: .mixed, rank: .master,
@@ -86,9 +79,7 @@ import Testing
 
     @Test func `the first page has nine rows, those for low latency first`() {
         let categories = ProfileCatalog.published.prefix(9).map { $0.published?.category }
-        #expect(
-            categories == Array(repeating: "Low Latency", count: 2)
-                + Array(repeating: "High Throughput", count: 7))
+        #expect(categories == Array(repeating: "Low Latency", count: 2) + Array(repeating: "High Throughput", count: 7))
         for profile in ProfileCatalog.published.prefix(9) {
             let heading = profile.published?.heading ?? ""
             #expect(profile.name == String(heading.lowercased().map { $0 == " " ? "-" : $0 }))
@@ -145,9 +136,7 @@ private struct Comparison {
         compareArguments("benchmark", benchmark, fixture.benchmark, [service])
     }
 
-    private mutating func compare(
-        _ spec: LaunchSpec, _ shard: PublishedFixture.Shard, _ values: [String: String]
-    ) {
+    private mutating func compare(_ spec: LaunchSpec, _ shard: PublishedFixture.Shard, _ values: [String: String]) {
         compareArguments(spec.role.rawValue, spec.argv, shard.argv, [values])
         let ours = Dictionary(spec.environment.map { ($0.name, $0.value) }) { first, _ in first }
         #expect(ours.count == spec.environment.count, "a variable twice")
@@ -176,13 +165,11 @@ private struct Comparison {
             if !isSame { deviating.insert(flag) }
         }
         #expect(
-            ourFlags.filter { !deviating.contains($0.flag) }
-                == theirFlags.filter { !deviating.contains($0.flag) },
+            ourFlags.filter { !deviating.contains($0.flag) } == theirFlags.filter { !deviating.contains($0.flag) },
             "\(part): the order of the arguments")
     }
 
-    /// Returns true if there is no difference. A difference is explained only by a deviation that
-    /// names both values.
+    /// Returns true if there is no difference. A difference is explained only by a deviation that names both values.
     @discardableResult
     private mutating func account(
         _ place: String, published: String, ours: String, _ values: [[String: String]]
@@ -190,8 +177,7 @@ private struct Comparison {
         if published == ours { return true }
         let deviation = profile.deviations.first { $0.place.description == place }
         if let deviation, resolved(deviation.published) == published,
-            values.map({ Template(deviation.ours).expanded($0) }).uniqued.joined(separator: ", ")
-                == ours
+            values.map({ Template(deviation.ours).expanded($0) }).uniqued.joined(separator: ", ") == ours
         {
             effective.insert(place)
         } else {
@@ -207,8 +193,7 @@ private struct Comparison {
             separator: "<network-interface>", omittingEmptySubsequences: false
         ).joined(separator: fixture.interface)
         for (index, shard) in fixture.shards.enumerated() {
-            let parts = text.split(
-                separator: "<your prefill ip\(index + 1)>", omittingEmptySubsequences: false)
+            let parts = text.split(separator: "<your prefill ip\(index + 1)>", omittingEmptySubsequences: false)
             text = parts.joined(separator: shard.address)
         }
         return text

@@ -1,8 +1,7 @@
-// What each published script starts on each of its nodes. The launch specs must match it. Each file
-// in Published/ belongs to one deployment. It contains the argv and environment that the published
-// shell script produces on the nodes 10.0.0.1, 10.0.0.2 and so on. They were recorded by running
-// the script with replacements for its programs. Names that the publication leaves open are kept as
-// published.
+// What each published script starts on each of its nodes. The launch specs must match it. Each file in Published/
+// belongs to one deployment. It contains the argv and environment that the published shell script produces on the nodes
+// 10.0.0.1, 10.0.0.2 and so on. They were recorded by running the script with replacements for its programs. Names that
+// the publication leaves open are kept as published.
 
 import Base
 import Glibc

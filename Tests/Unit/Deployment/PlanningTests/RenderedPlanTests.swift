@@ -54,12 +54,10 @@ import Testing
         let made = try plan(profile, nodes(4))
         let version = try #require(Version("0.5.23"))
         let rendered = try RenderedPlan(
-            profile: profile, modelPath: "/weights", plan: made, sglang: version,
-            interface: { _ in "eth0" })
+            profile: profile, modelPath: "/weights", plan: made, sglang: version, interface: { _ in "eth0" })
         let told = rendered.json["translations"]?.arrayValue ?? []
         let graphs = try #require(told.first { $0["flag"] == "--cuda-graph-bs" })
-        #expect(
-            graphs.objectValue?.map(\.name) == ["role", "flag", "action", "replacement", "why"])
+        #expect(graphs.objectValue?.map(\.name) == ["role", "flag", "action", "replacement", "why"])
         #expect(graphs["role"] == "decode")
         #expect(graphs["action"] == "ambiguous")
         #expect(graphs["replacement"] == "--cuda-graph-bs-decode 1 2 3")
@@ -73,8 +71,7 @@ import Testing
     }
 
     @Test(arguments: ["0.5.9", "0.5.12.post1", "0.5.19"])
-    func `nothing is translated for SGLang versions that the profile supports`(text: String) throws
-    {
+    func `nothing is translated for SGLang versions that the profile supports`(text: String) throws {
         let version = try #require(Version(text))
         for name in ProfileCatalog.firstPage {
             let profile = try ProfileCatalog.profile(named: name)
@@ -100,13 +97,10 @@ import Testing
 
     @Test func `each deviation shows the value that is in the script`() throws {
         let rendered = try rendered("glm-5.1-w4a8-2p1d-48p-in128k-out1k-prefix90-50ms")
-        let shown = Dictionary(
-            uniqueKeysWithValues: rendered.deviations.map { ($0.place.description, $0) })
+        let shown = Dictionary(uniqueKeysWithValues: rendered.deviations.map { ($0.place.description, $0) })
         let prefill = try #require(shown["prefill environment SGLANG_HOST_IP"])
         #expect(prefill.ours == "10.0.0.1")
-        #expect(
-            prefill.why.hasSuffix(
-                "(This is the value of prefill-0 rank 0; it differs between the shards.)"))
+        #expect(prefill.why.hasSuffix("(This is the value of prefill-0 rank 0; it differs between the shards.)"))
         let router = try #require(shown["router argument --prefill"])
         #expect(router.ours == "http://10.0.0.1:8000 8998, http://10.0.0.3:8000 8999")
         #expect(!router.why.contains("This is the value"))
@@ -137,17 +131,13 @@ import Testing
     }
 
     @Test func `the example in the format's documentation can be planned and launched`() throws {
-        let profile = try Profile.parse(
-            try #require(example()), file: "Protocols/profile.md")
+        let profile = try Profile.parse(try #require(example()), file: "Protocols/profile.md")
         #expect(profile.topology == "3P1D")
         let made = try plan(profile, nodes(5))
-        #expect(
-            told(made) == "prefill-0: n1; prefill-1: n2; prefill-2: n3; decode-0: n4 n5; router: n1"
-        )
+        #expect(told(made) == "prefill-0: n1; prefill-1: n2; prefill-2: n3; decode-0: n4 n5; router: n1")
         func argv(_ group: String) -> [String] {
             LaunchSpec.make(
-                profile: profile, modelPath: "/w", plan: made, group: GroupName(group),
-                rank: .master, interface: "eth0"
+                profile: profile, modelPath: "/w", plan: made, group: GroupName(group), rank: .master, interface: "eth0"
             ).argv
         }
         #expect(

@@ -1,5 +1,4 @@
-// Nodes fail and return in random order. The rules of the scheduler hold between each plan and the
-// next.
+// Nodes fail and return in random order. The rules of the scheduler hold between each plan and the next.
 
 import Base
 import Planning
@@ -42,24 +41,18 @@ import Testing
     }
 
     /// Rules for every single plan.
-    private func checkPlan(
-        _ plan: Plan, _ profile: Profile, _ candidates: [Candidate], _ context: String
-    ) {
+    private func checkPlan(_ plan: Plan, _ profile: Profile, _ candidates: [Candidate], _ context: String) {
         let usable = candidates.filter { $0.eligibility == .eligible }.map(\.node)
         var devices: [NodeID: Set<Int>] = [:]
         var ports: [NodeID: [PortClaim]] = [:]
         for shape in profile.groupShapes {
             let group = plan.group(shape.name)
-            #expect(
-                (group?.ranks.count == shape.nodes) != (plan.unplaced(shape.name) != nil),
-                "\(context)")
+            #expect((group?.ranks.count == shape.nodes) != (plan.unplaced(shape.name) != nil), "\(context)")
             for (rank, holder) in (group?.ranks ?? []).enumerated() {
-                #expect(
-                    devices[holder.node, default: []].isDisjoint(with: shape.devices), "\(context)")
+                #expect(devices[holder.node, default: []].isDisjoint(with: shape.devices), "\(context)")
                 devices[holder.node, default: []].formUnion(shape.devices)
                 let claims = shape.claims(ofMaster: rank == 0)
-                #expect(
-                    ports[holder.node, default: []].collision(with: claims) == nil, "\(context)")
+                #expect(ports[holder.node, default: []].collision(with: claims) == nil, "\(context)")
                 ports[holder.node, default: []] += claims
             }
         }
@@ -67,16 +60,13 @@ import Testing
         #expect(plan.groups.flatMap(\.ranks).allSatisfy { usable.contains($0.node) }, "\(context)")
         for shape in profile.groupShapes
         where plan.unplaced(shape.name) != nil && plan.storeOwner != nil {
-            #expect(
-                plan.spares.count < shape.nodes, "\(shape.name) waits beside spares; \(context)")
+            #expect(plan.spares.count < shape.nodes, "\(shape.name) waits beside spares; \(context)")
         }
         #expect(plan.routers.isEmpty == (usable.isEmpty || profile.router == nil), "\(context)")
     }
 
     /// Rules for two consecutive plans.
-    private func checkStep(
-        _ previous: Plan, _ next: Plan, _ candidates: [Candidate], _ context: String
-    ) {
+    private func checkStep(_ previous: Plan, _ next: Plan, _ candidates: [Candidate], _ context: String) {
         let usable = Set(candidates.filter { $0.eligibility == .eligible }.map(\.node))
         for before in previous.groups where before.role != .router {
             guard let after = next.group(before.name) else {

@@ -1,5 +1,5 @@
-// The rendered scripts do what the launch specs say. A real bash runs them with replacements for
-// every program that they call, so nothing on this machine is changed or started.
+// The rendered scripts do what the launch specs say. A real bash runs them with replacements for every program that
+// they call, so nothing on this machine is changed or started.
 
 import Base
 import Glibc
@@ -39,8 +39,7 @@ import Testing
         defer { bench.remove() }
         let specs = [GroupName("prefill-0"), GroupName("router")].map { group in
             LaunchSpec.make(
-                profile: profile, modelPath: fixture.model, plan: plan, group: group,
-                rank: .master, interface: "eth9")
+                profile: profile, modelPath: fixture.model, plan: plan, group: group, rank: .master, interface: "eth9")
         }
         try bench.run(rendered.scripts[0].text, part: "", expecting: specs)
         let log = bench.tuningLog
@@ -50,8 +49,7 @@ import Testing
     }
 
     @Test(arguments: ["cann", "ascend-toolkit"])
-    func `a script finds CANN's environment files in both directory layouts`(layout: String) throws
-    {
+    func `a script finds CANN's environment files in both directory layouts`(layout: String) throws {
         let profile = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
         let fixture = try PublishedFixture(profile.name)
         let plan = try fixture.plan(profile)
@@ -69,8 +67,7 @@ import Testing
     private func render(_ profile: Profile) throws -> RenderedPlan {
         let fixture = try PublishedFixture(profile.name)
         return try RenderedPlan(
-            profile: profile, modelPath: fixture.model, plan: try fixture.plan(profile),
-            interface: { _ in "eth9" })
+            profile: profile, modelPath: fixture.model, plan: try fixture.plan(profile), interface: { _ in "eth9" })
     }
 
     @Test func `a script extends the value that the sourced files have set`() throws {
@@ -90,9 +87,7 @@ import Testing
         let rendered = try render(profile)
         let bench = try ScriptBench()
         defer { bench.remove() }
-        #expect(
-            try bench.execute(
-                rendered.scripts[1].text, part: "", settings: "GLM_AGENT_HOST_TUNING=skip") == 0)
+        #expect(try bench.execute(rendered.scripts[1].text, part: "", settings: "GLM_AGENT_HOST_TUNING=skip") == 0)
         #expect(bench.tuningLog == "")
         #expect(try bench.execute(rendered.scripts[1].text, part: "decode-7", settings: "") == 64)
     }
@@ -128,8 +123,7 @@ private struct ScriptBench {
             buffer.baseAddress.flatMap { mkdtemp($0) }.map { String(cString: $0) }
         }
         directory = try #require(made)
-        // Writes its arguments and environment to a file, then waits for the other programs of the
-        // script.
+        // Writes its arguments and environment to a file, then waits for the other programs of the script.
         let engine = """
             #!/bin/bash
             printf '%s\\0' "${0##*/}" "$@" >"$OUT/$2.argv"
@@ -177,8 +171,7 @@ private struct ScriptBench {
     }
 
     /// Runs the script and returns its exit status.
-    func execute(_ text: String, part: String, settings: String, programs: Int = 1) throws -> Int32
-    {
+    func execute(_ text: String, part: String, settings: String, programs: Int = 1) throws -> Int32 {
         try writeFile("\(directory)/script.sh", text)
         #expect(system("bash -n '\(directory)/script.sh'") == 0, "bash does not read the script")
         let status = system(
@@ -200,8 +193,7 @@ private struct ScriptBench {
             #expect(words(readFile("\(started).argv")) == spec.argv)
             var variables: [String: String] = [:]
             for word in words(readFile("\(started).environment")) {
-                let parts = word.split(
-                    separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+                let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
                 variables[String(parts[0])] = String(parts[1])
             }
             let ours = ["PATH", "OUT", "PROGRAMS", "GLM_AGENT_ROOT", "PWD", "OLDPWD", "SHLVL", "_"]
@@ -221,7 +213,6 @@ private struct ScriptBench {
     }
 
     private func words(_ text: String?) -> [String] {
-        (text ?? "").split(separator: "\0", omittingEmptySubsequences: false).dropLast().map(
-            String.init)
+        (text ?? "").split(separator: "\0", omittingEmptySubsequences: false).dropLast().map(String.init)
     }
 }

@@ -25,9 +25,7 @@ import Testing
     }
 
     @Test
-    func `a separate transfer store is planned on the node of its address and launched there`()
-        throws
-    {
+    func `a separate transfer store is planned on the node of its address and launched there`() throws {
         let profile = try Self.profile("process: standalone")
         let read = try Profile.parse(profile.yaml, file: "again")
         #expect(read == profile)
@@ -40,19 +38,14 @@ import Testing
         #expect(made.workers.map(\.role) == [.prefill, .prefill, .decode])
 
         let spec = LaunchSpec.make(
-            profile: profile, modelPath: "/m", plan: made, group: store.name, rank: .master,
-            interface: "eth0")
+            profile: profile, modelPath: "/m", plan: made, group: store.name, rank: .master, interface: "eth0")
         #expect(spec.argv == StoreProfile.standardCommand)
-        #expect(
-            spec.environment
-                == [NamedValue("ASCEND_MF_STORE_URL", "tcp://\(store.http)")])
+        #expect(spec.environment == [NamedValue("ASCEND_MF_STORE_URL", "tcp://\(store.http)")])
         #expect(spec.source == profile.source && spec.schedulers == nil)
     }
 
     @Test
-    func `a separate transfer store requires its own port, and the engine beside it does not`()
-        throws
-    {
+    func `a separate transfer store requires its own port, and the engine beside it does not`() throws {
         let profile = try Self.profile("process: standalone")
         let made = try plan(profile, nodes(6))
         func ports(_ name: String) throws -> [UInt16] {
@@ -65,9 +58,7 @@ import Testing
         #expect(try !ports("prefill-0").contains(24670))
     }
 
-    @Test func `a separate transfer store stays on its node if the first group starts elsewhere`()
-        throws
-    {
+    @Test func `a separate transfer store stays on its node if the first group starts elsewhere`() throws {
         let profile = try Self.profile("process: standalone")
         let first = try plan(profile, nodes(6))
         let lost = try plan(profile, nodes(6, down: [2, 6]), after: first)

@@ -5,13 +5,10 @@ import YAML
 @testable import Profiles
 
 @Suite struct AscendValidationTests {
-    private func changed(
-        _ environment: String, warnings: DiagnosticLog? = nil
-    ) throws -> Profile {
+    private func changed(_ environment: String, warnings: DiagnosticLog? = nil) throws -> Profile {
         let name = ProfileCatalog.names[0]
         return try ProfileCatalog.profile(named: name).applying(
-            ProfileOverrides("environment: {\(environment)}", file: "node.yaml"),
-            suspicions: warnings)
+            ProfileOverrides("environment: {\(environment)}", file: "node.yaml"), suspicions: warnings)
     }
 
     @Test(arguments: [
@@ -49,9 +46,7 @@ import YAML
     }
 
     @Test(arguments: ProfileCatalog.names)
-    func `among the HCCL variables, only the address differs between the ranks of a group`(
-        name: String
-    ) throws {
+    func `among the HCCL variables, only the address differs between the ranks of a group`(name: String) throws {
         let profile = try ProfileCatalog.profile(named: name)
         for role in profile.roles where role.nodes > 1 {
             let own = profile.environment(of: role).filter {
@@ -63,8 +58,7 @@ import YAML
     }
 
     @Test func `the ports of HCCL are read from the environment`() throws {
-        let profile = try changed(
-            "HCCL_OP_EXPANSION_MODE: AIV, HCCL_HOST_SOCKET_PORT_RANGE: \"61000-61031,62000\"")
+        let profile = try changed("HCCL_OP_EXPANSION_MODE: AIV, HCCL_HOST_SOCKET_PORT_RANGE: \"61000-61031,62000\"")
         #expect(profile.groupShapes[0].hcclPorts == [61000...61031, 62000...62000])
     }
 }

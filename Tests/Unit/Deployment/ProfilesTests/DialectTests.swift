@@ -44,20 +44,14 @@ import Testing
             "{--enable-nsa-prefill-context-parallel: true, --nsa-prefill-cp-mode: in-seq-split}",
             "--enable-prefill-cp --cp-strategy zigzag"
         ),
-        (
-            "{--enable-nsa-prefill-context-parallel: true}",
-            "--enable-prefill-cp --cp-strategy interleave"
-        ),
+        ("{--enable-nsa-prefill-context-parallel: true}", "--enable-prefill-cp --cp-strategy interleave"),
         (
             "{--enable-nsa-prefill-context-parallel: true, --nsa-prefill-cp-mode: round-robin-split}",
             "--enable-prefill-cp --cp-strategy interleave"
         ),
         ("{--enable-dp-attention: true, --dp-size: 1}", "--attn-dp-size 1"),
         ("{--dp-size: 1}", "--dp-size 1"),
-        (
-            "{--disable-cuda-graph: true}",
-            "--cuda-graph-backend-decode disabled --cuda-graph-backend-prefill disabled"
-        ),
+        ("{--disable-cuda-graph: true}", "--cuda-graph-backend-decode disabled --cuda-graph-backend-prefill disabled"),
         ("{--ours: 3}", "--ours 3"),
     ])
     func `an old argument is translated for SGLang 0.5.23`(old: String, new: String) throws {
@@ -73,9 +67,7 @@ import Testing
     @Test(arguments: ["0.5.19", "0.5.20", "0.5.21"])
     func `only SGLang 0.5.20 gets a warning about context parallelism`(text: String) throws {
         let version = try #require(Version(text))
-        let warning =
-            try profile("{--enable-nsa-prefill-context-parallel: true}").dialectWarning(
-                for: version) ?? ""
+        let warning = try profile("{--enable-nsa-prefill-context-parallel: true}").dialectWarning(for: version) ?? ""
         #expect(warning.contains("refuses --enable-prefill-cp on NPUs") == (text == "0.5.20"))
     }
 
@@ -96,9 +88,7 @@ import Testing
         }
     }
 
-    @Test func `a version below the profile's range or above the known ones causes only a warning`()
-        throws
-    {
+    @Test func `a version below the profile's range or above the known ones causes only a warning`() throws {
         let one = try profile("{}")
         #expect(try translated(one, "0.5.8").translations == [])
         #expect(one.dialectWarning(for: Version(known: "0.5.8"))?.contains("is older") == true)
@@ -113,18 +103,13 @@ import Testing
     }
 
     @Test(arguments: [
-        (
-            "{--disable-cuda-graph: true}",
-            "--disable-decode-cuda-graph --disable-prefill-cuda-graph"
-        ),
+        ("{--disable-cuda-graph: true}", "--disable-decode-cuda-graph --disable-prefill-cuda-graph"),
         ("{--enable-dp-attention: true, --dp-size: 1}", "--attn-dp-size 1"),
         ("{--tool-call-parser: glm45}", "--tool-call-parser glm"),
         ("{--tool-call-parser: glm47}", "--tool-call-parser glm47"),
         ("{--decode-attention-backend: nsa}", "--decode-attention-backend dsa"),
     ])
-    func `an old argument is translated for SGLang 1.0 and its development builds`(
-        old: String, new: String
-    ) throws {
+    func `an old argument is translated for SGLang 1.0 and its development builds`(old: String, new: String) throws {
         for version in ["1.0.0.dev7+gabc", "1.0.0"] { #expect(try words(old, version) == new) }
     }
 
@@ -142,10 +127,7 @@ import Testing
     @Test(arguments: [
         ("--cuda-graph-bs --cuda-graph-bs-decode", "{--cuda-graph-bs: 8}", "--cuda-graph-bs 8"),
         ("--cuda-graph-bs-decode", "{--cuda-graph-bs: 8}", "--cuda-graph-bs-decode 8"),
-        (
-            "--other", "{--cuda-graph-bs: 8, --torchao-config: a}",
-            "--cuda-graph-bs 8 --torchao-config a"
-        ),
+        ("--other", "{--cuda-graph-bs: 8, --torchao-config: a}", "--cuda-graph-bs 8 --torchao-config a"),
         (
             "--dp-size --attn-dp-size --enable-dp-attention",
             "{--dp: 1, --enable-dp-attention: true}", "--dp 1 --enable-dp-attention"
@@ -173,8 +155,7 @@ import Testing
     @Test(arguments: ProfileCatalog.names)
     func `each recorded parser accepts a published profile in its dialect`(name: String) throws {
         let profile = try ProfileCatalog.profile(named: name)
-        for grammar in CommandGrammar.engines where profile.sglang?.isAbove(grammar.version) != true
-        {
+        for grammar in CommandGrammar.engines where profile.sglang?.isAbove(grammar.version) != true {
             let flags = grammar.arguments.flatMap { row in
                 row.names.map { Argument($0, row.values) }
             }
@@ -188,8 +169,7 @@ import Testing
 
     @Test func `the next recorded parser lacks every argument that a release refuses`() throws {
         for release in SGLang.known.releases {
-            let grammar = try #require(
-                CommandGrammar.engines.first { $0.version >= release.version })
+            let grammar = try #require(CommandGrammar.engines.first { $0.version >= release.version })
             for rule in release.rules where rule.action == .refused {
                 for known in grammar.arguments
                 where known.names.contains(where: rule.names.contains) {
@@ -221,8 +201,7 @@ import Testing
         let new = try old.translated(old.roles[1], for: version, by: table)
         #expect(new.arguments.contains(Argument("--graph-sizes", ["1", "2", "3"])))
         #expect(new.environment["STREAMS"] == "32" && new.environment["STREAMS_PER_DEVICE"] == nil)
-        #expect(
-            old.withBenchmark(of: version, by: table).benchmark?.command.last == "sglang.measure")
+        #expect(old.withBenchmark(of: version, by: table).benchmark?.command.last == "sglang.measure")
     }
 
     @Test func `a range without an end does not prevent the translation`() throws {

@@ -66,8 +66,7 @@ import YAML
 
     @Test func `an override that breaks a rule is reported at its own line`() throws {
         let profile = try ProfileCatalog.profile(named: twoPrefills)
-        let overrides = try ProfileOverrides(
-            "roles: {prefill: {arguments: {--pp-size: 4}}}\n", file: "agent.yaml")
+        let overrides = try ProfileOverrides("roles: {prefill: {arguments: {--pp-size: 4}}}\n", file: "agent.yaml")
         #expect {
             try profile.applying(overrides)
         } throws: { "\($0)".hasPrefix("agent.yaml:1:42: roles.prefill.arguments.--pp-size: ") }

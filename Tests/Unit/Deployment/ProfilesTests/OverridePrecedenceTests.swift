@@ -31,8 +31,7 @@ import YAML
     }
 
     @Test func `a common override wins over the values of the roles`() throws {
-        let changed = try profile(
-            "{arguments: {--served-model-name: mine}, environment: {HCCL_BUFFSIZE: 77}}")
+        let changed = try profile("{arguments: {--served-model-name: mine}, environment: {HCCL_BUFFSIZE: 77}}")
         #expect(values("--served-model-name", in: changed) == ["mine", "mine"])
         #expect(values(ofVariable: "HCCL_BUFFSIZE", in: changed) == ["77", "77"])
         #expect(flags(changed) == flags(base))
@@ -48,24 +47,19 @@ import YAML
     }
 
     @Test func `a common null removes the values of the roles`() throws {
-        let changed = try profile(
-            "{arguments: {--served-model-name: null}, environment: {HCCL_BUFFSIZE: null}}")
+        let changed = try profile("{arguments: {--served-model-name: null}, environment: {HCCL_BUFFSIZE: null}}")
         #expect(values("--served-model-name", in: changed) == [nil, nil])
         #expect(values(ofVariable: "HCCL_BUFFSIZE", in: changed) == [nil, nil])
     }
 
-    @Test func `a null for a role removes a common value, and the other role stays the same`()
-        throws
-    {
+    @Test func `a null for a role removes a common value, and the other role stays the same`() throws {
         let changed = try profile("roles: {decode: {environment: {STREAMS_PER_DEVICE: null}}}")
         #expect(values(ofVariable: "STREAMS_PER_DEVICE", in: changed) == ["32", nil])
         #expect(changed.environment(of: changed.roles[0]) == base.environment(of: base.roles[0]))
     }
 
     @Test(arguments: ["--tensor-parallel-size", "--tp", "--tp-size"])
-    func `an override with the value of the profile changes nothing, under any name of the flag`(
-        flag: String
-    ) throws {
+    func `an override with the value of the profile changes nothing, under any name of the flag`(flag: String) throws {
         let size = try #require(base.arguments(of: base.roles[1]).value(Flag.tensor))
         #expect(try profile("roles: {decode: {arguments: {\(flag): \(size)}}}") == base)
     }

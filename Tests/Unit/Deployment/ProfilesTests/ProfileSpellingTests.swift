@@ -6,8 +6,7 @@ import Testing
 import YAML
 
 @Suite struct ProfileSpellingTests {
-    /// The warnings for a profile that extends the published base. `lines` go to its only role,
-    /// `top` beside the roles.
+    /// The warnings for a profile that extends the published base. `lines` go to its only role, `top` beside the roles.
     private func warnings(role lines: [String] = [], top: [String] = []) throws -> [String] {
         var text = """
             profile: mine
@@ -35,9 +34,7 @@ import YAML
         ("TASK_QUEUE_ENABEL", "TASK_QUEUE_ENABLE"),
         ("STREAM_PER_DEVICES", "STREAMS_PER_DEVICE"),
     ])
-    func `a misspelt variable is reported with its line and the known name`(
-        name: String, known: String
-    ) throws {
+    func `a misspelt variable is reported with its line and the known name`(name: String, known: String) throws {
         #expect(
             try warnings(role: ["environment:", "  A: 1", "  \(name): 2"]) == [
                 "p.yaml:13:7: roles.mixed.environment.\(name): \"\(name)\" is not known; "
@@ -45,9 +42,7 @@ import YAML
             ])
     }
 
-    @Test func `misspelt governors, hardware, unset variables and benchmark flags are reported`()
-        throws
-    {
+    @Test func `misspelt governors, hardware, unset variables and benchmark flags are reported`() throws {
         #expect(
             try warnings(
                 role: ["arguments: {--tp-size: 1}"],
@@ -55,10 +50,8 @@ import YAML
                     "hardware: Atlas 800 A3", "host: {governor: perfomance}",
                     "unset: [http_poxy]", "benchmark: {arguments: {--num-promts: 1}}",
                 ]) == [
-                    "p.yaml:12:11: hardware: \"Atlas 800 A3\" is not known; "
-                        + "did you mean \"Atlas 800I A3\"?",
-                    "p.yaml:13:18: host.governor: \"perfomance\" is not known; "
-                        + "did you mean \"performance\"?",
+                    "p.yaml:12:11: hardware: \"Atlas 800 A3\" is not known; " + "did you mean \"Atlas 800I A3\"?",
+                    "p.yaml:13:18: host.governor: \"perfomance\" is not known; " + "did you mean \"performance\"?",
                     "p.yaml:14:9: unset: \"http_poxy\" is not known; did you mean \"http_proxy\"?",
                     "p.yaml:15:25: benchmark.arguments.--num-promts: "
                         + "\"--num-promts\" is not known; did you mean \"--num-prompts\"?",

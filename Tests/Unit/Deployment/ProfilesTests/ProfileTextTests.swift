@@ -48,9 +48,7 @@ import Testing
     }
 
     @Test(
-        arguments: zip(
-            ProfileCatalog.names,
-            ["1P1D", "1P1D", "mixed", "1P1D", "1P1D", "1P1D", "1P1D", "2P1D", "4P1D"]))
+        arguments: zip(ProfileCatalog.names, ["1P1D", "1P1D", "mixed", "1P1D", "1P1D", "1P1D", "1P1D", "2P1D", "4P1D"]))
     func `the topology follows from the groups`(name: String, topology: String) throws {
         #expect(try ProfileCatalog.profile(named: name).topology == topology)
     }
@@ -103,9 +101,7 @@ import Testing
         #expect(try Profile.parse(profile.yaml, file: "again.yaml") == profile)
     }
 
-    @Test func `a profile inherits from several bases, and later ones override earlier ones`()
-        throws
-    {
+    @Test func `a profile inherits from several bases, and later ones override earlier ones`() throws {
         let texts = [
             "a": "model: A\nhardware: X\ncards: 1\ndevices_per_card: 2\ncommand: [run]\n",
             "b": "extends: [a]\nmodel: B\nenvironment: {ONE: a, TWO: b}\n",
@@ -145,8 +141,7 @@ import Testing
         #expect(changed.roles[0].environment.contains(NamedValue("HCCL_BUFFSIZE", "1024")))
         let flags = changed.roles[0].arguments.map(\.flag)
         #expect(
-            flags == base.roles[0].arguments.map(\.flag).filter { $0 != "--trust-remote-code" }
-                + ["--enable-metrics"])
+            flags == base.roles[0].arguments.map(\.flag).filter { $0 != "--trust-remote-code" } + ["--enable-metrics"])
         #expect(try base.applying(.none) == base)
     }
 }
@@ -159,9 +154,7 @@ import Testing
             ("{a", [], "{a"),
             ("{1a}{A}", [], "{1a}{A}"), ("é{a}é", ["a"], "é1é"), ("{a b}", [], "{a b}"),
         ] as [(String, [String], String)])
-    func `only names in braces are placeholders`(
-        text: String, names: [String], expanded: String
-    ) {
+    func `only names in braces are placeholders`(text: String, names: [String], expanded: String) {
         let template = Template(text)
         #expect(template.placeholders == names)
         #expect(template.expanded(["a": "1", "b_1": "2"]) == expanded)
@@ -198,9 +191,7 @@ import Testing
         ("0.5.23.dev1+gabc", "0.5.23.dev1"), ("0.5.23-rc1", "0.5.23rc1"),
         ("V0.5.23RC1", "0.5.23.rc1"), ("0.5.12-post1", "0.5.12.post1+cann9.0"), ("0.5", "0.5.0"),
     ])
-    func `different spellings of a version are equal, and so are versions with a local part`(
-        one: String, other: String
-    )
+    func `different spellings of a version are equal, and so are versions with a local part`(one: String, other: String)
         throws
     {
         let (one, other) = (try #require(Version(one)), try #require(Version(other)))

@@ -98,11 +98,9 @@ struct Mistake: Sendable, CustomTestStringConvertible {
             "p.yaml:13:12: roles.prefill.nodes: expected an integer from 1 to 1024, found \"one\""),
         Mistake(
             "\">=0.5.9\"", "newest",
-            "p.yaml:6:9: sglang: expected version conditions such as \">=0.5.9 <0.5.20\", "
-                + "found \"newest\""),
+            "p.yaml:6:9: sglang: expected version conditions such as \">=0.5.9 <0.5.20\", " + "found \"newest\""),
         Mistake(
-            "{store}", "{stor}",
-            "p.yaml:8:22: environment.STORE: unknown placeholder {stor}; did you mean \"store\"?"),
+            "{store}", "{stor}", "p.yaml:8:22: environment.STORE: unknown placeholder {stor}; did you mean \"store\"?"),
         Mistake(
             "store: {port: 24670}\n", "summary: s\n",
             "p.yaml:8:22: environment.STORE: {store} has no value here: expected store.port"),
@@ -121,13 +119,10 @@ struct Mistake: Sendable, CustomTestStringConvertible {
         Mistake(
             "--tp-size: 2", "--tp-size: two",
             "p.yaml:18:18: roles.prefill.arguments.--tp-size: expected an integer from 1 to 65536"),
-        Mistake(
-            "{nodes}", "3",
-            "p.yaml:27:17: roles.decode.arguments.--nnodes: expected {nodes}, which is 2, found 3"),
+        Mistake("{nodes}", "3", "p.yaml:27:17: roles.decode.arguments.--nnodes: expected {nodes}, which is 2, found 3"),
         Mistake(
             "      --node-rank: \"{rank}\"\n", "",
-            "p.yaml:25:7: roles.decode.arguments: expected --node-rank {rank}: 2 nodes cannot connect "
-                + "without it"),
+            "p.yaml:25:7: roles.decode.arguments: expected --node-rank {rank}: 2 nodes cannot connect " + "without it"),
         Mistake(
             "--tp-size: 4", "--tp-size: 4\n      --dp-size: 3\n      --enable-dp-attention: true",
             "p.yaml:29:18: roles.decode.arguments.--tp-size: expected a multiple of dp x attention "
@@ -138,8 +133,7 @@ struct Mistake: Sendable, CustomTestStringConvertible {
                 + "2 data parallel ranks over 2 nodes need it"),
         Mistake(
             "--tp-size: 2", "--tp-size: 2\n      --served-model-name: a:b",
-            "p.yaml:19:28: roles.prefill.arguments.--served-model-name: expected a name without "
-                + "\":\""),
+            "p.yaml:19:28: roles.prefill.arguments.--served-model-name: expected a name without " + "\":\""),
         Mistake(
             "--disaggregation-mode: decode", "--disaggregation-mode: prefill",
             "p.yaml:25:30: roles.decode.arguments.--disaggregation-mode: expected "
@@ -148,8 +142,7 @@ struct Mistake: Sendable, CustomTestStringConvertible {
             "--tp-size: 2", "tp-size: 2",
             "p.yaml:17:7: roles.prefill.arguments.--tp-size: expected one rank for each device: "
                 + "tp 1 x pp 1 is 1 ranks, 1 nodes of 2 have 2 devices",
-            "p.yaml:18:16: roles.prefill.arguments.tp-size: expected a flag such as --tp-size, "
-                + "found \"tp-size\""),
+            "p.yaml:18:16: roles.prefill.arguments.tp-size: expected a flag such as --tp-size, " + "found \"tp-size\""),
         Mistake(
             "--tp-size: 2", "--tp-size: false",
             "p.yaml:18:18: roles.prefill.arguments.--tp-size: expected a value, or true for a "
@@ -158,24 +151,18 @@ struct Mistake: Sendable, CustomTestStringConvertible {
                 + "tp 1 x pp 1 is 1 ranks, 1 nodes of 2 have 2 devices"),
         Mistake(
             "http: 8001", "http: 5000",
-            "p.yaml:23:12: roles.decode.ports: decode-0 dist-init and decode-0 HTTP both use port "
-                + "5000"),
+            "p.yaml:23:12: roles.decode.ports: decode-0 dist-init and decode-0 HTTP both use port " + "5000"),
         Mistake(
             "http: 8000", "http: 7601",
-            "p.yaml:15:12: roles.prefill.ports: prefill-0 HTTP and the agent's HTTP both use port "
-                + "7601",
-            "p.yaml:15:12: roles.prefill.ports: prefill-1 HTTP and the agent's HTTP both use port "
-                + "7601"),
+            "p.yaml:15:12: roles.prefill.ports: prefill-0 HTTP and the agent's HTTP both use port " + "7601",
+            "p.yaml:15:12: roles.prefill.ports: prefill-1 HTTP and the agent's HTTP both use port " + "7601"),
         Mistake(
             "port: 6688", "port: 8998",
             "p.yaml:33:9: router.port: router HTTP and prefill-0 bootstrap both use port 8998"),
-        Mistake(
-            ", bootstrap: 8998", "",
-            "p.yaml:15:12: roles.prefill.ports: expected the field \"bootstrap\""),
+        Mistake(", bootstrap: 8998", "", "p.yaml:15:12: roles.prefill.ports: expected the field \"bootstrap\""),
         Mistake(
             "dist_init: 5000", "bootstrap: 5000",
-            "p.yaml:23:36: roles.decode.ports.bootstrap: expected no bootstrap port: only prefill "
-                + "has one",
+            "p.yaml:23:36: roles.decode.ports.bootstrap: expected no bootstrap port: only prefill " + "has one",
             "p.yaml:26:25: roles.decode.arguments.--dist-init-addr: {dist_init} has no value here: "
                 + "expected roles.decode.ports.dist_init"),
         Mistake(
@@ -185,15 +172,13 @@ struct Mistake: Sendable, CustomTestStringConvertible {
 
         Mistake(
             "model: M", "model: M\nextends: [glm-5.1-w4a9]",
-            "p.yaml:3:11: extends[0]: unknown profile \"glm-5.1-w4a9\"; did you mean "
-                + "\"glm-5.1-w4a8\"?"),
+            "p.yaml:3:11: extends[0]: unknown profile \"glm-5.1-w4a9\"; did you mean " + "\"glm-5.1-w4a8\"?"),
         Mistake(
             "model: M", "model: M\nsummary: null",
             "p.yaml:3:1: summary: null removes an inherited entry, but there is none with this name; known: "
                 + "profile, model"),
         Mistake(
-            "model: M", "model: M\npaths: {rank: /x}",
-            "p.yaml:3:8: paths: the placeholder \"rank\" already exists"),
+            "model: M", "model: M\npaths: {rank: /x}", "p.yaml:3:8: paths: the placeholder \"rank\" already exists"),
         Mistake(
             "model: M", "model: M\ndeviations: {--host: {published: a, ours: b, why: c}}",
             "p.yaml:3:22: deviations.--host: expected a place such as \"prefill argument --host\""),
@@ -202,22 +187,18 @@ struct Mistake: Sendable, CustomTestStringConvertible {
             "p.yaml:2:8: expected YAML: did not find expected ',' or ']'"
                 + " while parsing a flow sequence, which begins here and is still open in line 4"),
     ])
-    func `a mistake is reported with its place and the expected value`(mistake: Mistake)
-        throws
-    {
+    func `a mistake is reported with its place and the expected value`(mistake: Mistake) throws {
         #expect(try messages(replacing(mistake)) == mistake.expected)
     }
 
     private func replacing(_ mistake: Mistake) throws -> String {
-        let parts = correct.split(
-            separator: mistake.text, maxSplits: 1, omittingEmptySubsequences: false)
+        let parts = correct.split(separator: mistake.text, maxSplits: 1, omittingEmptySubsequences: false)
         try #require(parts.count == 2, "\"\(mistake.text)\" is not in the correct profile")
         return parts.joined(separator: mistake.replacement)
     }
 
     @Test(arguments: [
-        Mistake(
-            "cards: 4", "cards: 5", "p.yaml:4:8: cards: the groups use 4 cards, not 5"),
+        Mistake("cards: 4", "cards: 5", "p.yaml:4:8: cards: the groups use 4 cards, not 5"),
         Mistake(
             "--tp-size: 4", "--tp-size: 4\n      --attn-cp-size: 2",
             "p.yaml:30:23: roles.decode.arguments.--attn-cp-size: SGLang 0.5.12 refuses context "
@@ -229,12 +210,9 @@ struct Mistake: Sendable, CustomTestStringConvertible {
                 + "refuses speculative decoding with pipeline stages"),
         Mistake(
             "--tp-size: 2", "--tp-size: 2\n      --moe-dense-tp: 2",
-            "p.yaml:19:23: roles.prefill.arguments.--moe-dense-tp: SGLang 0.5.12 accepts only 1, "
-                + "found 2"),
+            "p.yaml:19:23: roles.prefill.arguments.--moe-dense-tp: SGLang 0.5.12 accepts only 1, " + "found 2"),
     ])
-    func `what some SGLang may accept gives a warning, and the profile is accepted`(
-        mistake: Mistake
-    ) throws {
+    func `what some SGLang may accept gives a warning, and the profile is accepted`(mistake: Mistake) throws {
         let text = try replacing(mistake)
         let log = DiagnosticLog()
         _ = try Profile.parse(text, file: "p.yaml", suspicions: log)
@@ -276,14 +254,12 @@ struct Mistake: Sendable, CustomTestStringConvertible {
         let error = #expect(throws: ConfigurationError.self) {
             try Profile.parse("profile: x\nextends: [a]\n", file: "x.yaml", loading: { texts[$0] })
         }
-        #expect(
-            error?.description == "b.yaml:1:11: extends[0]: \"a\" extends itself: a > b > a")
+        #expect(error?.description == "b.yaml:1:11: extends[0]: \"a\" extends itself: a > b > a")
     }
 
     @Test func `a mistake in a base is reported with the file of the base`() {
         let error = #expect(throws: ConfigurationError.self) {
-            try Profile.parse(
-                "profile: x\nextends: [a]\n", file: "x.yaml", loading: { _ in "cards: no\n" })
+            try Profile.parse("profile: x\nextends: [a]\n", file: "x.yaml", loading: { _ in "cards: no\n" })
         }
         #expect(
             error?.diagnostics.map(\.description).contains(
@@ -292,8 +268,7 @@ struct Mistake: Sendable, CustomTestStringConvertible {
 
     @Test func `overrides cannot change the model or the number of nodes`() {
         let error = #expect(throws: ConfigurationError.self) {
-            try ProfileOverrides(
-                "model: X\nroles:\n  prefill: {nodes: 3, argument: {}}\n", file: "agent.yaml")
+            try ProfileOverrides("model: X\nroles:\n  prefill: {nodes: 3, argument: {}}\n", file: "agent.yaml")
         }
         #expect(
             error?.diagnostics.map { "\($0.location): \($0.field)" } == [
@@ -302,9 +277,7 @@ struct Mistake: Sendable, CustomTestStringConvertible {
             ])
     }
 
-    @Test func `an override that removes nothing or breaks a rule is reported with its own place`()
-        throws
-    {
+    @Test func `an override that removes nothing or breaks a rule is reported with its own place`() throws {
         let base = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
         let overrides = try ProfileOverrides(
             """
@@ -318,8 +291,7 @@ struct Mistake: Sendable, CustomTestStringConvertible {
             error?.description
                 == "agent.yaml:4:7: roles.decode.arguments.--no-such: null removes an inherited "
                 + "entry, but there is none with this name")
-        let wrong = try ProfileOverrides(
-            "roles: {decode: {arguments: {--tp-size: 16}}}", file: "agent.yaml")
+        let wrong = try ProfileOverrides("roles: {decode: {arguments: {--tp-size: 16}}}", file: "agent.yaml")
         let second = #expect(throws: ConfigurationError.self) { try base.applying(wrong) }
         #expect(second?.diagnostics.first?.location.description == "agent.yaml:1:41")
     }

@@ -16,22 +16,14 @@ import Testing
     }
 
     @Test(arguments: [
-        (
-            "", "--model-id {served_model} --worker-urls {prefill_url} {decode_url} --no-tokenizer",
-            "--prefill"
-        ),
+        ("", "--model-id {served_model} --worker-urls {prefill_url} {decode_url} --no-tokenizer", "--prefill"),
         ("--policy: cache_aware", "--tokenizer-path {model}", "--no-tokenizer"),
         ("--policy: null", "--policy cache_aware", "--no-tokenizer"),
         ("--prefill-policy: random", "--policy random", "round_robin"),
-        (
-            "--request-timeout-secs: 9", "--request-timeout-secs 9 --stale-request-timeout-secs 9",
-            "1800"
-        ),
+        ("--request-timeout-secs: 9", "--request-timeout-secs 9 --stale-request-timeout-secs 9", "1800"),
         ("--disable-retries: true", "--retry-max-attempts 1", "attempts 3"),
     ])
-    func `arguments are translated for sgl-router`(old: String, present: String, absent: String)
-        throws
-    {
+    func `arguments are translated for sgl-router`(old: String, present: String, absent: String) throws {
         let profile = try translated(old)
         #expect(words(profile).contains(present) && !words(profile).contains(absent))
         #expect(profile.routerWarnings.isEmpty != words(profile).contains("cache_aware"))
@@ -43,9 +35,7 @@ import Testing
 
     @Test func `a profile for sgl-router is translated for the older router`() throws {
         let profile = try translated("").withRouter(["python", "-m", "sglang_router.launch_router"])
-        #expect(
-            words(profile).hasSuffix(
-                "--prefill {prefill_url} {bootstrap_port} --decode {decode_url}"))
+        #expect(words(profile).hasSuffix("--prefill {prefill_url} {bootstrap_port} --decode {decode_url}"))
         for argument in profile.router?.arguments ?? [] {
             #expect(CommandGrammar.routers[0].refusal(of: argument.flag) == nil)
         }

@@ -26,9 +26,7 @@ import Testing
             // With a single rank of each kind, the title contains no rank numbers.
             (16, "", 0),
         ] as [(Int, String, Int)])
-    func `the rank numbers in a process title determine the die`(
-        tensorPerNode: Int, title: String, die: Int
-    ) {
+    func `the rank numbers in a process title determine the die`(tensorPerNode: Int, title: String, die: Int) {
         let layout = SchedulerLayout(dies: Array(0..<16), tensorPerNode: tensorPerNode)
         #expect(layout.die(ofRanks: title) == die)
         let chosen = SchedulerLayout(dies: (0..<16).map { 15 - $0 }, tensorPerNode: tensorPerNode)

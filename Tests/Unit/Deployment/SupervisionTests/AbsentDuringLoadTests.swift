@@ -1,5 +1,5 @@
-// A node is unreachable from the leader while its engine loads. A restart would cost half an hour,
-// and an engine that loads answers no probe.
+// A node is unreachable from the leader while its engine loads. A restart would cost half an hour, and an engine that
+// loads answers no probe.
 
 import Base
 import Diagnosis
@@ -10,15 +10,11 @@ import Testing
     private let policy = GroupDriver.policy
 
     private static func weights(_ moves: Int) -> LoadingProgress {
-        LoadingProgress(
-            phase: .weights, steps: LoadingProgress.Steps(done: min(moves, 29), total: 29),
-            moves: moves)
+        LoadingProgress(phase: .weights, steps: LoadingProgress.Steps(done: min(moves, 29), total: 29), moves: moves)
     }
 
     /// A group of two ranks that load. The node of the given rank has just become unreachable.
-    private func absent(
-        _ index: Int = 1, hostAnswers: Bool, progress: LoadingProgress? = weights(0)
-    ) -> GroupDriver {
+    private func absent(_ index: Int = 1, hostAnswers: Bool, progress: LoadingProgress? = weights(0)) -> GroupDriver {
         var group = GroupDriver()
         for rank in 0..<2 { group.set(rank, .loading, progress: progress) }
         _ = group.decide()
@@ -28,9 +24,7 @@ import Testing
     }
 
     @Test(arguments: [0, 1])
-    func `a slow restart of an agent does not interrupt the loading of its engine`(
-        index: Int
-    ) {
+    func `a slow restart of an agent does not interrupt the loading of its engine`(index: Int) {
         var group = absent(index, hostAnswers: true)
         for second in 1...300 {
             group.hostAnswers(index)
@@ -47,8 +41,7 @@ import Testing
     @Test func `the decision says what the group waits for, and until when`() {
         var group = absent(hostAnswers: true)
         let decision = group.decide()
-        #expect(
-            decision.reason == .nodeAbsent(NodeID("node-2"), .loadProgress))
+        #expect(decision.reason == .nodeAbsent(NodeID("node-2"), .loadProgress))
         #expect(decision.until == group.now + policy.loadStall)
         group = absent(hostAnswers: false)
         #expect(group.decide().reason == .nodeAbsent(NodeID("node-2"), .hostSilent))
@@ -84,18 +77,12 @@ import Testing
         }
         group.hostAnswers(1)
         let cause = group.decide(after: .seconds(1)).end
-        #expect(
-            cause?.reason
-                == .nodeLost(rankPlace(1), hostAnswers: true, stalledFor: policy.loadStall)
-        )
+        #expect(cause?.reason == .nodeLost(rankPlace(1), hostAnswers: true, stalledFor: policy.loadStall))
     }
 
-    /// The first engine's log shows no progress. The second engine is in its warm-up, which has its
-    /// own limit.
+    /// The first engine's log shows no progress. The second engine is in its warm-up, which has its own limit.
     @Test(arguments: [nil, LoadingProgress(phase: .warmup, moves: 90)])
-    func `where little progress can be seen, the wait lasts five times as long`(
-        progress: LoadingProgress?
-    ) {
+    func `where little progress can be seen, the wait lasts five times as long`(progress: LoadingProgress?) {
         var group = absent(hostAnswers: true, progress: progress)
         let lost = group.now
         #expect(group.decide().until == lost + policy.loadStall * 5)

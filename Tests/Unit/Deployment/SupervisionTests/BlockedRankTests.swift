@@ -1,5 +1,4 @@
-// Rank 0 does not answer because a process of another rank is stopped or blocked. That other rank
-// is named.
+// Rank 0 does not answer because a process of another rank is stopped or blocked. That other rank is named.
 
 import Base
 import Diagnosis
@@ -9,8 +8,7 @@ import Testing
 @Suite struct BlockedRankTests {
     private static let stopped = BlockedProcesses(stopped: [.init(77)])
     private static let stuck = BlockedProcesses(inKernel: [.init(9, scheduler: SchedulerID("TP3"))])
-    private static let blockedProblem = RankProblem(
-        rankPlace(1), .loading, stopped.map(ShardReason.blocked))
+    private static let blockedProblem = RankProblem(rankPlace(1), .loading, stopped.map(ShardReason.blocked))
 
     /// Rank 0 reports its own state, and rank 1 reports a stopped or blocked process.
     private func group(
@@ -28,27 +26,21 @@ import Testing
         #expect(end?.kind == .failure && end?.rank == NodeRank(1) && end?.node?.name == "node-2")
         #expect(
             end?.reason
-                == .rankFailed(
-                    Self.blockedProblem, silentRank: RankProblem(rankPlace(0), .unresponsive, .silence)))
+                == .rankFailed(Self.blockedProblem, silentRank: RankProblem(rankPlace(0), .unresponsive, .silence)))
         #expect(end?.logTail == ["last"])
     }
 
-    @Test func `a stopped process is reported as soon as rank 0 does not answer, but not earlier`()
-    {
+    @Test func `a stopped process is reported as soon as rank 0 does not answer, but not earlier`() {
         var group = group(.ready, Self.stopped)
         let suspected = group.decide()
         #expect(suspected.condition == .degraded && suspected.answers == .no)
-        #expect(
-            suspected.reason
-                == .rank(Self.blockedProblem, silentRank: RankProblem(rankPlace(0), .ready, .silence)))
+        #expect(suspected.reason == .rank(Self.blockedProblem, silentRank: RankProblem(rankPlace(0), .ready, .silence)))
         group.view.ranks[0] = GroupDriver.rank(0, .ready)
         #expect(group.decide().condition == .ready)
     }
 
-    @Test func `a stopped process is named as the cause before one that is blocked in the kernel`()
-    {
-        var group = group(
-            .unresponsive, Self.stopped, ofMaster: Self.stuck)
+    @Test func `a stopped process is named as the cause before one that is blocked in the kernel`() {
+        var group = group(.unresponsive, Self.stopped, ofMaster: Self.stuck)
         #expect(group.decide().end?.rank == NodeRank(1))
     }
 
@@ -57,23 +49,18 @@ import Testing
         let end = group.decide().end
         let blockedProblem = RankProblem(rankPlace(0), .unresponsive, Self.stuck.map(ShardReason.blocked))
         #expect(
-            end?.reason
-                == .rankFailed(
-                    blockedProblem, silentRank: RankProblem(rankPlace(0), .unresponsive, .silence)))
+            end?.reason == .rankFailed(blockedProblem, silentRank: RankProblem(rankPlace(0), .unresponsive, .silence)))
     }
 
     @Test func `if loading makes no progress, the rank with a stopped process is the cause`() {
         var group = GroupDriver()
         let far = LoadingProgress(phase: .memory, moves: 40)
-        group.view.ranks[0] = GroupDriver.rank(
-            0, .loading, progress: LoadingProgress(phase: .weights, moves: 3))
+        group.view.ranks[0] = GroupDriver.rank(0, .loading, progress: LoadingProgress(phase: .weights, moves: 3))
         group.view.ranks[1] = GroupDriver.rank(1, .loading, progress: far, blocked: Self.stopped)
         _ = group.decide()
         let end = group.decide(after: GroupDriver.policy.loadStall).end
         #expect(end?.rank == NodeRank(1))
-        #expect(
-            end?.reason
-                == .loadStalled(rankPlace(1), far, Self.stopped, for: GroupDriver.policy.loadStall))
+        #expect(end?.reason == .loadStalled(rankPlace(1), far, Self.stopped, for: GroupDriver.policy.loadStall))
     }
 
     @Test func `stopped processes are reported without those that wait for them in the kernel`() {
@@ -105,8 +92,7 @@ import Testing
 }
 
 @Suite struct GroupAnswerTests {
-    @Test func `with one node unreachable, the report still says that the engine does not answer`()
-    {
+    @Test func `with one node unreachable, the report still says that the engine does not answer`() {
         var group = GroupDriver.serving()
         group.lose(1, hostAnswers: true)
         let answering = group.decide()
@@ -114,9 +100,7 @@ import Testing
         group.set(0, .ready, reason: .silence)
         let decision = group.decide()
         #expect(decision.answers == .no && decision.condition == .degraded && decision.end == nil)
-        #expect(
-            decision.reason == .agentsAbsent([NodeID("node-2")], master: .silence)
-        )
+        #expect(decision.reason == .agentsAbsent([NodeID("node-2")], master: .silence))
     }
 
     @Test func `a leader without a report from rank 0 does not say that the group is down`() {

@@ -1,4 +1,5 @@
-// What ends an engine that is alive, and what is said about one that has never worked. Protocols/health.md has the table.
+// What ends an engine that is alive, and what is said about one that has never worked. Protocols/health.md has the
+// table.
 
 import Base
 import Supervision
@@ -34,8 +35,7 @@ private let pair = ["prefill-0", "decode-0"]
     }
 
     @Test(arguments: [.frozen, .losesRequests, .silent] as [CanaryBench.Condition], pair)
-    func `a stall in which processes work is no outage`(stall: CanaryBench.Condition, group: String)
-    {
+    func `a stall in which processes work is no outage`(stall: CanaryBench.Condition, group: String) {
         var bench = serving()
         bench.working = group
         bench.set(group, stall)
@@ -122,14 +122,11 @@ private let pair = ["prefill-0", "decode-0"]
     // MARK: - The cost of the tests
 
     @Test(arguments: [1, 16, 32], TestQuestion.all.indices)
-    func `a prompt has two tokens for each context rank, and is shorter than a page`(
-        ranks: Int, index: Int
-    ) {
+    func `a prompt has two tokens for each context rank, and is shorter than a page`(ranks: Int, index: Int) {
         var shape = PassShape()
         shape.contextRanks = ranks
         let question = TestQuestion.all[index]
-        let words = question.prompt(repetitions: question.repetitions(for: shape)).split(
-            separator: " ")
+        let words = question.prompt(repetitions: question.repetitions(for: shape)).split(separator: " ")
         #expect((2 * ranks..<shape.pageTokens - 4).contains(words.count))
     }
 

@@ -62,8 +62,7 @@ struct CanaryBench {
 
     init(_ groups: [String]) {
         engines = groups.map {
-            var engine = CanaryEngine(
-                ShardID(group: GroupName($0), generation: Generation(1), rank: .master))
+            var engine = CanaryEngine(ShardID(group: GroupName($0), generation: Generation(1), rank: .master))
             engine.shape.chunkTokens = 16384
             return engine
         }
@@ -151,9 +150,7 @@ struct CanaryBench {
         let isLate = answer.generator.reply == nil
         guard !isLate || .seconds(seconds) >= call.wait else { return nil }
         for engine in route.engines where !route.isEntry {
-            if engine == route.generator && self[route.prefill] == .cutOff
-                || self[engine] == .silent
-            {
+            if engine == route.generator && self[route.prefill] == .cutOff || self[engine] == .silent {
                 continue
             }
             let holds = isLate && answer.prefill.reply == nil
@@ -178,9 +175,7 @@ struct CanaryBench {
             case .bans(rank): return (.failed("HTTP 500"), .failed("HTTP 500"))
             case .refuses: return (.refused("HTTP 400"), .refused("HTTP 400"))
             case .says(let other, let only) where only ?? rank == rank:
-                text =
-                    side.group.role == .prefill || other.isEmpty
-                    ? other : "\(text.prefix { $0 != " " }) \(other)"
+                text = side.group.role == .prefill || other.isEmpty ? other : "\(text.prefix { $0 != " " }) \(other)"
             case .varies: text = "w\(second)"
             default: break
             }
@@ -227,11 +222,9 @@ struct CanaryBench {
         let healthChecks = shard.group.role == .prefill ? clock / 30 : 0
         rank.timestamp = clock * 1000
         if hasCounters {
-            rank.prefill = .init(
-                steps: work * 2, units: work * tokensPerSecond + healthChecks, microseconds: micros)
+            rank.prefill = .init(steps: work * 2, units: work * tokensPerSecond + healthChecks, microseconds: micros)
             if shard.group.role != .prefill {
-                rank.decode = .init(
-                    steps: work * stepsPerSecond, units: work * 400, microseconds: micros)
+                rank.decode = .init(steps: work * stepsPerSecond, units: work * 400, microseconds: micros)
                 rank.generated = accepted
             }
         }

@@ -54,8 +54,7 @@ private let mixed = ["mixed-0", "mixed-1"]
             (mixed, "mixed-1", .says(""), .alone),
         ] as [([String], String, CanaryBench.Condition, CanaryFinding.Evidence)])
     func `only the group with the fault is blamed, within 30 s, and only until it is mended`(
-        groups: [String], group: String, fault: CanaryBench.Condition,
-        evidence: CanaryFinding.Evidence
+        groups: [String], group: String, fault: CanaryBench.Condition, evidence: CanaryFinding.Evidence
     ) {
         for phase in 0..<10 {
             var bench = serving(groups)
@@ -99,9 +98,7 @@ private let mixed = ["mixed-0", "mixed-1"]
             [("decode-0", .slow(factor: 8))],
             [("prefill-0", .longPasses(13)), ("decode-0", .awaitsPrefill)],
         ] as [[(String, CanaryBench.Condition)]], [pair, three])
-    func `busy is healthy, and its test is not cancelled`(
-        loads: [(String, CanaryBench.Condition)], groups: [String]
-    ) {
+    func `busy is healthy, and its test is not cancelled`(loads: [(String, CanaryBench.Condition)], groups: [String]) {
         var bench = serving(groups, tokensPerSecond: 600)
         for (group, condition) in loads { bench.set(group, condition) }
         let before = bench.calls.count
@@ -215,9 +212,7 @@ private let mixed = ["mixed-0", "mixed-1"]
     }
 
     @Test(arguments: [.frozen, .losesRequests] as [CanaryBench.Condition])
-    func `without the counters of a new SGLang a hang is found late, and that is said`(
-        fault: CanaryBench.Condition
-    ) {
+    func `without the counters of a new SGLang a hang is found late, and that is said`(fault: CanaryBench.Condition) {
         var bench = CanaryBench(pair)
         bench.hasCounters = false
         bench.run(60)

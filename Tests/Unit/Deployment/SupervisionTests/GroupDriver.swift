@@ -33,8 +33,7 @@ struct GroupDriver {
         endedAt: EndTime? = nil, progress: LoadingProgress? = nil, blocked: BlockedProcesses? = nil,
         work: Int = 0, clockAhead: Duration = .zero
     ) -> RankView {
-        let shard = ShardID(
-            group: GroupName("prefill-0"), generation: Generation(3), rank: NodeRank(index))
+        let shard = ShardID(group: GroupName("prefill-0"), generation: Generation(3), rank: NodeRank(index))
         var report = state.map {
             ShardReport(
                 shard: shard, state: $0, processID: 1,
@@ -65,8 +64,7 @@ struct GroupDriver {
     /// The node of a rank becomes unreachable. The leader discards its last report.
     mutating func lose(_ index: Int, since: Instant? = nil, hostAnswers: Bool = false) {
         view.ranks[index] = Self.rank(
-            index, nil, absentSince: since ?? now, hostAnsweredAt: hostAnswers ? now : nil,
-            hasReported: false)
+            index, nil, absentSince: since ?? now, hostAnsweredAt: hostAnswers ? now : nil, hasReported: false)
     }
 
     /// The agent is still absent, and its host answers again.

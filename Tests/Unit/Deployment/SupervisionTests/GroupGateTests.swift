@@ -1,5 +1,5 @@
-// The stable view: if a node is unreachable, its generation ends only if the engine is gone too. A
-// wrong restart costs half an hour.
+// The stable view: if a node is unreachable, its generation ends only if the engine is gone too. A wrong restart costs
+// half an hour.
 
 import Base
 import Supervision
@@ -153,12 +153,9 @@ import Testing
         #expect(group.now - lost <= GroupDriver.policy.probeLimit * 2 + .seconds(1))
     }
 
-    /// A serving engine has one minute to answer while its agent is present. Without the agent it
-    /// has at least as long.
+    /// A serving engine has one minute to answer while its agent is present. Without the agent it has at least as long.
     @Test(arguments: [ProbeResult.failing("timed out"), .starting("HTTP 503")])
-    func `an engine that accepts connections gets as much time without its agent as with it`(
-        answer: ProbeResult
-    ) {
+    func `an engine that accepts connections gets as much time without its agent as with it`(answer: ProbeResult) {
         var group = GroupDriver.serving()
         group.lose(0)
         let lost = group.now
@@ -167,8 +164,7 @@ import Testing
         #expect(group.now - lost <= GroupDriver.policy.unresponsiveAfter + .seconds(7))
     }
 
-    /// The machine returns the time of its next poll. If that time were not in the future, the
-    /// event loop would spin.
+    /// The machine returns the time of its next poll. If that time were not in the future, the event loop would spin.
     @Test(arguments: [nil, 0, 1, 4, 7, 14] as [Int?])
     func `the next poll of an absent rank 0 is always in the future`(answerAfterSeconds: Int?) {
         var group = GroupDriver.serving()
@@ -184,8 +180,7 @@ import Testing
         Issue.record("the generation was never ended")
     }
 
-    @Test func `a new leader does not end a serving generation because a node was absent for long`()
-    {
+    @Test func `a new leader does not end a serving generation because a node was absent for long`() {
         var group = GroupDriver.serving()
         group.lose(1, since: group.now)
         group.now = group.now + .seconds(3600)
@@ -224,8 +219,7 @@ import Testing
         #expect(group.decide().condition == .degraded)
     }
 
-    @Test func `if rank 0 becomes unreachable long after another node, its engine is probed first`()
-    {
+    @Test func `if rank 0 becomes unreachable long after another node, its engine is probed first`() {
         var group = GroupDriver.serving(ranks: 3)
         group.lose(1)
         _ = group.decide()
@@ -239,8 +233,6 @@ import Testing
         var group = GroupDriver()
         group.set(0, nil, hasReported: false)
         let decision = group.decide()
-        #expect(
-            decision.condition == .waiting
-                && decision.reason == .waits(.firstReport(NodeID("node-1"))))
+        #expect(decision.condition == .waiting && decision.reason == .waits(.firstReport(NodeID("node-1"))))
     }
 }

@@ -48,9 +48,7 @@ import Testing
         #expect(
             group.decide().reason
                 == .rank(
-                    RankProblem(
-                        rankPlace(1), .waiting,
-                        .portInUse(Endpoint(host: "10.0.0.1", port: 8000), "held"))))
+                    RankProblem(rankPlace(1), .waiting, .portInUse(Endpoint(host: "10.0.0.1", port: 8000), "held"))))
     }
 
     @Test func `the rank that failed first is named even if its report arrives last`() {
@@ -58,16 +56,10 @@ import Testing
         group.set(3, .exited, after: .milliseconds(1250), reason: .crash)
         #expect(group.decide().end == nil)
         #expect(group.nextDeadline == group.now + GroupDriver.policy.collectWindow)
-        group.set(
-            2, .exited, after: .milliseconds(1000), reason: .exited(.signal(9)), logTail: ["x"])
+        group.set(2, .exited, after: .milliseconds(1000), reason: .exited(.signal(9)), logTail: ["x"])
         #expect(group.decide(after: .milliseconds(200)).end == nil)
         let cause = group.decide(after: .milliseconds(100)).end
-        #expect(
-            cause
-                == EndCause(
-                    .rankFailed(RankProblem(rankPlace(2), .exited, .exited(.signal(9)))),
-                    logTail: ["x"]
-                ))
+        #expect(cause == EndCause(.rankFailed(RankProblem(rankPlace(2), .exited, .exited(.signal(9)))), logTail: ["x"]))
     }
 
     /// For each rank, the time of its agent's report and the end of its process.
@@ -82,20 +74,15 @@ import Testing
     ) {
         var group = GroupDriver.serving()
         for (index, rank) in ranks.enumerated() {
-            group.set(
-                index, .exited, after: .milliseconds(rank.told),
-                endedAfterMicroseconds: rank.endedMicroseconds)
+            group.set(index, .exited, after: .milliseconds(rank.told), endedAfterMicroseconds: rank.endedMicroseconds)
         }
         #expect(group.decide().end?.rank == NodeRank(named))
     }
 
     @Test func `different clocks on the nodes do not change which rank failed first`() {
         var group = GroupDriver.serving()
-        group.set(
-            0, .exited, after: .milliseconds(5), endedAfterMicroseconds: 200_000)
-        group.set(
-            1, .exited, after: .milliseconds(5), endedAfterMicroseconds: 30_000_000,
-            clockAhead: .seconds(30))
+        group.set(0, .exited, after: .milliseconds(5), endedAfterMicroseconds: 200_000)
+        group.set(1, .exited, after: .milliseconds(5), endedAfterMicroseconds: 30_000_000, clockAhead: .seconds(30))
         #expect(group.decide().end?.rank == NodeRank(1))
     }
 
@@ -120,9 +107,7 @@ import Testing
         group.lose(1)
         let cause = group.decide().end
         #expect(cause?.kind == .nodeLost && cause?.node == NodeID("node-2"))
-        #expect(
-            cause?.reason
-                == .failedAfterLoss(of: rankPlace(1), RankProblem(rankPlace(0), .exited, .crash)))
+        #expect(cause?.reason == .failedAfterLoss(of: rankPlace(1), RankProblem(rankPlace(0), .exited, .crash)))
     }
 
     @Test func `if an engine hangs after a node became unreachable, the lost node is the cause`() {
@@ -148,8 +133,8 @@ import Testing
         #expect(group.decide(after: .seconds(1)).end != nil)
     }
 
-    /// Rank 0 has ended or hangs. The agent of rank 1 has been absent for the given time, and its
-    /// host answers or does not.
+    /// Rank 0 has ended or hangs. The agent of rank 1 has been absent for the given time, and its host answers or does
+    /// not.
     @Test(arguments: [ShardState.exited, .unresponsive], [(1, true), (3600, true), (3600, false)])
     func `a rank that fails by itself is the cause, even if another rank's agent is absent`(
         state: ShardState, absence: (seconds: Int64, hostAnswers: Bool)
@@ -161,8 +146,7 @@ import Testing
         if absence.hostAnswers { group.hostAnswers(1) }
         group.set(0, state, reason: .crash, logTail: ["last words"])
         let absent = AbsentRank(rankPlace(1), for: .seconds(absence.seconds))
-        let reason = EndReason.rankFailed(
-            RankProblem(rankPlace(0), state, .crash), absent: [absent])
+        let reason = EndReason.rankFailed(RankProblem(rankPlace(0), state, .crash), absent: [absent])
         #expect(group.decide().end == EndCause(reason, logTail: ["last words"]))
     }
 
@@ -176,8 +160,7 @@ import Testing
     @Test func `an interruption resets the time since which a generation is healthy`() {
         var group = GroupDriver.serving()
         let first = group.now
-        #expect(
-            group.decide(after: .seconds(200)).healthySince == first && group.nextDeadline == nil)
+        #expect(group.decide(after: .seconds(200)).healthySince == first && group.nextDeadline == nil)
         group.set(0, .loading)
         #expect(group.decide().healthySince == nil)
         group.set(0, .ready)
@@ -185,12 +168,10 @@ import Testing
     }
 
     @Test(arguments: [Health.busy, .unknown])
-    func `a restart of its agent does not end an engine that is too busy for probes`(health: Health)
-    {
+    func `a restart of its agent does not end an engine that is too busy for probes`(health: Health) {
         var group = GroupDriver.serving()
         group.view.health = health
-        group.set(
-            0, .unresponsive, reason: .servesOnlyInLog(for: .seconds(60), .starting("HTTP 503")))
+        group.set(0, .unresponsive, reason: .servesOnlyInLog(for: .seconds(60), .starting("HTTP 503")))
         #expect(group.decide().end == nil && group.decide(after: .seconds(239)).end == nil)
         #expect((group.decide(after: .seconds(1)).end == nil) == (health == .busy))
     }

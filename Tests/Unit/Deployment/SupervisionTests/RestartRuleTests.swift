@@ -7,9 +7,7 @@ import Testing
 
 @Suite struct RestartRuleTests {
     private static let (first, second) = (NodeID("node-1"), NodeID("node-2"))
-    private static let (mayHeal, ofNode, ofCommand) = (
-        kind(.mayHeal), kind(.needsOtherNode), kind(.needsChange)
-    )
+    private static let (mayHeal, ofNode, ofCommand) = (kind(.mayHeal), kind(.needsOtherNode), kind(.needsChange))
 
     private static func kind(_ outlook: FailureKind.Outlook) -> String {
         FailureKind.all.first { $0.role == .cause && $0.outlook == outlook && !$0.samples.isEmpty }?
@@ -34,9 +32,7 @@ import Testing
     }
 
     private static func crash(_ cause: EndCause, hour: Int64 = 0) -> Failure {
-        Failure(
-            cause, on: [first, second], isStart: false,
-            at: WallTime(millisecondsSinceEpoch: hour * 3_600_000))
+        Failure(cause, on: [first, second], isStart: false, at: WallTime(millisecondsSinceEpoch: hour * 3_600_000))
     }
 
     private func series(ofStarts causes: [EndCause], isEngine: Bool = true) -> FailureSeries {
@@ -49,24 +45,16 @@ import Testing
             ([failure(mayHeal)], .retry(failedStarts: 1, budget: 4)),
             ([failure(mayHeal), failure("exception")], .retry(failedStarts: 2, budget: 4)),
             ([failure(mayHeal), failure(mayHeal)], .noOtherNode(than: second, isRepeated: true)),
-            (
-                [failure(mayHeal), failure("exception"), failure(mayHeal)],
-                .noOtherNode(than: second, isRepeated: true)
-            ),
+            ([failure(mayHeal), failure("exception"), failure(mayHeal)], .noOtherNode(than: second, isRepeated: true)),
             ([failure(mayHeal), failure(mayHeal, rank: 0)], .repeated),
             (Array(repeating: failure("exception", others: [0]), count: 2), .repeated),
             ([failure(ofNode)], .noOtherNode(than: second, isRepeated: false)),
             ([failure(ofNode, others: [0])], .cannotHeal),
             ([failure(ofCommand)], .cannotHeal),
-            (
-                Array(repeating: failure("process-killed"), count: 3),
-                .retry(failedStarts: 3, budget: 4)
-            ),
+            (Array(repeating: failure("process-killed"), count: 3), .retry(failedStarts: 3, budget: 4)),
             (Array(repeating: failure("process-killed"), count: 4), .budgetUsed(failedStarts: 4)),
         ] as [([EndCause], RestartRule)])
-    func `the causes of the failed starts decide on the next one`(
-        causes: [EndCause], rule: RestartRule
-    ) {
+    func `the causes of the failed starts decide on the next one`(causes: [EndCause], rule: RestartRule) {
         let starts = series(ofStarts: causes)
         #expect(starts.rule(on: [Self.first, Self.second], budget: 4, mayGiveUp: true) == rule)
     }
@@ -74,9 +62,7 @@ import Testing
     @Test(arguments: ["child-killed", "node-lost", "agent-away", "not-serving"])
     func `a fault from outside is not the same failure twice`(kind: String) {
         let starts = series(ofStarts: [Self.failure(kind), Self.failure(kind)])
-        #expect(
-            starts.rule(on: [Self.second], budget: 5, mayGiveUp: true)
-                == .retry(failedStarts: 2, budget: 5))
+        #expect(starts.rule(on: [Self.second], budget: 5, mayGiveUp: true) == .retry(failedStarts: 2, budget: 5))
     }
 
     @Test(
@@ -89,10 +75,7 @@ import Testing
             ([start(failure(ofNode))], [second]),
             ([start(failure(mayHeal)), start(failure(mayHeal))], [second]),
             // The same error on several nodes, a tie, and a cause in software blame no node.
-            (
-                [crash(failure(ofNode)), crash(failure(ofNode)), crash(failure(ofNode, rank: 0))],
-                []
-            ),
+            ([crash(failure(ofNode)), crash(failure(ofNode)), crash(failure(ofNode, rank: 0))], []),
             ([start(failure(mayHeal)), start(failure(mayHeal, rank: 0))], []),
             (Array(repeating: crash(failure("process-killed", others: [0])), count: 3), []),
             (Array(repeating: crash(failure("exception")), count: 3), []),
@@ -115,11 +98,8 @@ import Testing
     }
 
     @Test func `only the budget limits the starts of a router`() {
-        let starts = series(
-            ofStarts: [Self.failure(Self.ofCommand), Self.failure(Self.ofCommand)], isEngine: false)
-        #expect(
-            starts.rule(on: [Self.first], budget: 3, mayGiveUp: true)
-                == .retry(failedStarts: 2, budget: 3))
+        let starts = series(ofStarts: [Self.failure(Self.ofCommand), Self.failure(Self.ofCommand)], isEngine: false)
+        #expect(starts.rule(on: [Self.first], budget: 3, mayGiveUp: true) == .retry(failedStarts: 2, budget: 3))
     }
 
     @Test func `a better diagnosis changes the rule`() {

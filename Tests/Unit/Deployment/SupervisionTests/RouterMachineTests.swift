@@ -84,8 +84,7 @@ import Testing
     @Test func `a group that restarts twice within seconds is added twice`() {
         var bench = Bench()
         for _ in 0..<2 {
-            bench.machine.want(
-                serving: [Self.prefill, Self.decode], gone: .only([]), at: bench.now)
+            bench.machine.want(serving: [Self.prefill, Self.decode], gone: .only([]), at: bench.now)
             bench.run(for: .seconds(3))
             #expect(bench.workers == ["http://p", "http://d"])
             bench.machine.want(serving: [], gone: .only(["http://p", "http://d"]), at: bench.now)
@@ -135,9 +134,7 @@ import Testing
         var bench = Bench()
         bench.workers = ["http://x", "http://y", "http://p"]
         bench.kept = ["http://x", "http://y"]
-        bench.machine.want(
-            serving: [Self.decode], gone: .only(["http://x", "http://y", "http://p"]), at: bench.now
-        )
+        bench.machine.want(serving: [Self.decode], gone: .only(["http://x", "http://y", "http://p"]), at: bench.now)
         bench.run(for: .seconds(6))
         #expect(bench.workers == ["http://x", "http://y", "http://d"])
         bench.calls = []
@@ -157,9 +154,7 @@ import Testing
     {
         var machine = RouterMachine(at: .zero)
         let old = RouterAnswer.listed([.init(identity: "7", url: "http://old")])
-        machine.want(
-            serving: [Self.decode], gone: .only(["http://old"]), incompatible: ["http://old"],
-            at: .zero)
+        machine.want(serving: [Self.decode], gone: .only(["http://old"]), incompatible: ["http://old"], at: .zero)
         #expect(machine.tick(at: .zero) == .list)
         #expect(machine.answered(old, at: .zero) == .remove(identity: "7", url: "http://old"))
         #expect(machine.answered(.done, at: .zero) == .list)

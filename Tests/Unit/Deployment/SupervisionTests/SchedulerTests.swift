@@ -5,12 +5,9 @@ import Supervision
 import Testing
 
 @Suite struct SchedulerTests {
-    private static let loss = ShardDamage.schedulersLost(
-        [SchedulerID("TP3")], running: 15, expected: 16)
+    private static let loss = ShardDamage.schedulersLost([SchedulerID("TP3")], running: 15, expected: 16)
 
-    private static func finding(
-        running: Int, ended: [String] = [], at time: Int64? = nil
-    ) -> SchedulerReport {
+    private static func finding(running: Int, ended: [String] = [], at time: Int64? = nil) -> SchedulerReport {
         SchedulerReport(
             expected: 16, running: running, ended: ended.map { SchedulerID($0) },
             endedAt: time.map { EndTime(microsecondsSinceEpoch: $0) })
@@ -28,11 +25,8 @@ import Testing
         // It was killed during loading, before all schedulers had started.
         (4, ["TP2"]),
     ])
-    func `a lost scheduler is named and makes the shard unresponsive`(
-        running: Int, ended: [String]
-    ) {
-        let loss = ShardDamage.schedulersLost(
-            ended.map { SchedulerID($0) }, running: running, expected: 16)
+    func `a lost scheduler is named and makes the shard unresponsive`(running: Int, ended: [String]) {
+        let loss = ShardDamage.schedulersLost(ended.map { SchedulerID($0) }, running: running, expected: 16)
         for rank in [0, 1] {
             var shard = ShardDriver.loading(rank: rank)
             shard.take(.schedulers(Self.finding(running: running, ended: ended, at: 7)))
@@ -59,8 +53,7 @@ import Testing
         let end = EndTime(microsecondsSinceEpoch: 9)
         shard.take(.exited(.signal(9), at: end, logTail: ["last"]))
         #expect(shard.state == .exited && shard.report.logTail == ["last"])
-        #expect(
-            shard.report.reason == .exited(.signal(9), after: Self.loss))
+        #expect(shard.report.reason == .exited(.signal(9), after: Self.loss))
         #expect(shard.report.endedAt == EndTime(microsecondsSinceEpoch: 7))
     }
 
@@ -78,21 +71,16 @@ import Testing
         #expect(group.decide().end == nil, "others may have fallen before it")
         let decision = group.decide(after: GroupDriver.policy.collectWindow)
         #expect(decision.end?.kind == .failure && decision.end?.rank == NodeRank(1))
-        #expect(
-            decision.end?.reason
-                == .rankFailed(RankProblem(rankPlace(1), .unresponsive, .broken(Self.loss))))
+        #expect(decision.end?.reason == .rankFailed(RankProblem(rankPlace(1), .unresponsive, .broken(Self.loss))))
     }
 
     @Test func `the rank that lost a scheduler is named, not a rank that ended because of it`() {
         var group = GroupDriver.serving(ranks: 3)
         group.set(2, .exited, reason: .crash, endedAfterMicroseconds: 900)
-        group.set(
-            1, .unresponsive, reason: .broken(Self.loss), endedAfterMicroseconds: 100)
+        group.set(1, .unresponsive, reason: .broken(Self.loss), endedAfterMicroseconds: 100)
         _ = group.decide()
         let decision = group.decide(after: GroupDriver.policy.collectWindow)
         #expect(decision.end?.rank == NodeRank(1))
-        #expect(
-            decision.end?.reason
-                == .rankFailed(RankProblem(rankPlace(1), .unresponsive, .broken(Self.loss))))
+        #expect(decision.end?.reason == .rankFailed(RankProblem(rankPlace(1), .unresponsive, .broken(Self.loss))))
     }
 }

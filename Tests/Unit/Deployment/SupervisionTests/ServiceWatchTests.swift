@@ -15,8 +15,7 @@ import Testing
         var events: [WatchEvent.Kind] { watch.events.map(\.kind) }
 
         mutating func run(seconds: Int) {
-            let server = WatchedServer(
-                GroupName("mixed-0"), at: Endpoint(host: "127.0.0.1", port: 8000))
+            let server = WatchedServer(GroupName("mixed-0"), at: Endpoint(host: "127.0.0.1", port: 8000))
             for _ in 0..<seconds {
                 elapsed += .seconds(1)
                 let now = Instant.zero + elapsed
@@ -28,8 +27,7 @@ import Testing
                         watch.update(shard) { [probe] in $0.probed(probe, at: now, wall: wall) }
                     case .test(let call):
                         var answer = CanaryAnswer(to: call)
-                        answer.generator.reply = .answered(
-                            text ?? TestQuestion.all[call.question].prompt())
+                        answer.generator.reply = .answered(text ?? TestQuestion.all[call.question].prompt())
                         _ = watch.answered(answer, at: now, wall: wall)
                     }
                 }
@@ -37,8 +35,7 @@ import Testing
         }
     }
 
-    @Test func `the restart is told at its forecast time, and a later recovery is told too`() throws
-    {
+    @Test func `the restart is told at its forecast time, and a later recovery is told too`() throws {
         var bench = Bench()
         bench.run(seconds: 20)
         #expect(bench.watch.result == .right)

@@ -13,11 +13,8 @@ struct ShardDriver {
     private(set) var actions: [ShardAction] = []
 
     init(rank: Int = 0, policy: SupervisionPolicy = policy) {
-        let shard = ShardID(
-            group: GroupName("prefill-0"), generation: Generation(1), rank: NodeRank(rank))
-        machine = ShardMachine(
-            shard: shard, policy: policy,
-            wall: WallTime(millisecondsSinceEpoch: Self.wallStart))
+        let shard = ShardID(group: GroupName("prefill-0"), generation: Generation(1), rank: NodeRank(rank))
+        machine = ShardMachine(shard: shard, policy: policy, wall: WallTime(millisecondsSinceEpoch: Self.wallStart))
     }
 
     var report: ShardReport { machine.report }
@@ -30,8 +27,7 @@ struct ShardDriver {
         for input in inputs {
             actions = []
             let wall = Self.wallStart + now.nanoseconds / 1_000_000
-            machine.step(
-                input, at: now, wall: WallTime(millisecondsSinceEpoch: wall), into: &actions)
+            machine.step(input, at: now, wall: WallTime(millisecondsSinceEpoch: wall), into: &actions)
         }
     }
 
@@ -71,9 +67,7 @@ struct ShardDriver {
         return states
     }
 
-    static func loading(
-        rank: Int = 0, policy: SupervisionPolicy = policy
-    ) -> ShardDriver {
+    static func loading(rank: Int = 0, policy: SupervisionPolicy = policy) -> ShardDriver {
         var driver = ShardDriver(rank: rank, policy: policy)
         driver.take(.begin, .prepared(obstacle: nil), .started(processID: 4711))
         return driver

@@ -62,13 +62,11 @@ import Testing
         shard.take(
             .begin,
             .prepared(
-                obstacle: .portInUse(
-                    Endpoint(host: "10.0.0.1", port: 8000), "port 8000 is held by python3 (99)")))
+                obstacle: .portInUse(Endpoint(host: "10.0.0.1", port: 8000), "port 8000 is held by python3 (99)")))
         #expect(shard.state == .waiting)
         #expect(
             shard.report.reason
-                == .portInUse(
-                    Endpoint(host: "10.0.0.1", port: 8000), "port 8000 is held by python3 (99)"))
+                == .portInUse(Endpoint(host: "10.0.0.1", port: 8000), "port 8000 is held by python3 (99)"))
         shard.take(.tick)
         #expect(shard.wanted.isEmpty)
         shard.wait(ShardDriver.policy.portRetry)
@@ -113,9 +111,7 @@ import Testing
             (.failed("no shim"), .launchFailed("no shim"), []),
             (.stopped(.signal(15)), .stoppedByOther(.signal(15)), []),
         ] as [(ShardInput, ShardReason, [String])])
-    func `an unexpected end is reported with its reason`(
-        input: ShardInput, reason: ShardReason, logTail: [String]
-    ) {
+    func `an unexpected end is reported with its reason`(input: ShardInput, reason: ShardReason, logTail: [String]) {
         var shard = ShardDriver.ready()
         shard.take(input)
         #expect(shard.state == .exited && shard.machine.isGone)
@@ -128,9 +124,7 @@ import Testing
         ShardInput.exited(.signal(9), at: EndTime(microsecondsSinceEpoch: 7), logTail: []),
         .stopped(.code(0), at: EndTime(microsecondsSinceEpoch: 7)),
     ])
-    func `the report contains the time when the process ended, not when that was noticed`(
-        input: ShardInput
-    ) {
+    func `the report contains the time when the process ended, not when that was noticed`(input: ShardInput) {
         var shard = ShardDriver.ready()
         #expect(shard.report.endedAt == nil)
         shard.take(input)
@@ -163,9 +157,7 @@ import Testing
 
 @Suite struct ShardProbeTests {
     @Test(arguments: [ProbeResult.starting("loading"), .failing("503"), .starting("refused")])
-    func `after the load limit, an engine continues to load with a warning`(
-        result: ProbeResult
-    ) {
+    func `after the load limit, an engine continues to load with a warning`(result: ProbeResult) {
         var shard = ShardDriver.loading()
         let limit = ShardDriver.policy.loadLimit
         #expect(shard.answer(result, for: limit - .seconds(5)) == [.loading])
@@ -188,8 +180,7 @@ import Testing
         let limit = ShardDriver.policy.unresponsiveAfter
         #expect(shard.answer(.failing("503"), for: limit - .seconds(5)) == [.loading])
         #expect(shard.answer(.failing("503"), for: .seconds(10)) == [.loading, .unresponsive])
-        #expect(
-            shard.report.reason == .servesOnlyInLog(for: limit, .failing("503")))
+        #expect(shard.report.reason == .servesOnlyInLog(for: limit, .failing("503")))
         #expect(shard.answer(.answers, for: .seconds(10)) == [.unresponsive, .ready])
     }
 
@@ -201,9 +192,7 @@ import Testing
     }
 
     @Test(arguments: [ProbeResult.failing("timeout"), .starting("HTTP 503")])
-    func `a serving engine is unresponsive only after it failed for the whole limit`(
-        result: ProbeResult
-    ) {
+    func `a serving engine is unresponsive only after it failed for the whole limit`(result: ProbeResult) {
         var shard = ShardDriver.ready()
         let limit = ShardDriver.policy.unresponsiveAfter
         #expect(shard.answer(result, for: limit) == [.ready])
@@ -334,9 +323,7 @@ import Testing
         var shard = ShardDriver()
         shard.take(.adopted(processID: 4711))
         shard.take(.lingers(processIDs: [4711]))
-        #expect(
-            shard.state == .unresponsive
-                && shard.report.reason == .broken(.unkillable(processIDs: [4711])))
+        #expect(shard.state == .unresponsive && shard.report.reason == .broken(.unkillable(processIDs: [4711])))
         shard.take(.tick)
         shard.take(.probed(.answers))
         #expect(shard.state == .unresponsive, "whoever answers there is not it")
@@ -360,8 +347,7 @@ import Testing
         #expect(shard.now >= end)
         #expect(shard.report.reason == .deploymentUnknown)
         // Now the address is known, and the usual limits apply.
-        let limit =
-            saysReady ? ShardDriver.policy.unresponsiveAfter : ShardDriver.policy.loadLimit
+        let limit = saysReady ? ShardDriver.policy.unresponsiveAfter : ShardDriver.policy.loadLimit
         #expect(shard.answer(.unreachable("no answer"), for: limit - .seconds(10)) == [.loading])
         #expect(shard.report.reason == .notServingYet(.unreachable("no answer")))
         _ = shard.answer(.unreachable("no answer"), for: .seconds(20))
@@ -385,10 +371,9 @@ import Testing
         #expect(shard.state == .stopping && shard.actions.isEmpty)
     }
 
-    /// In any order of events, a shard that has ended stays ended. After a tick, the next deadline
-    /// is in the future. Otherwise the event loop would spin.
-    @Test(arguments: UInt64(0)..<40) func `no order of events breaks a shard's rules`(seed: UInt64)
-    {
+    /// In any order of events, a shard that has ended stays ended. After a tick, the next deadline is in the future.
+    /// Otherwise the event loop would spin.
+    @Test(arguments: UInt64(0)..<40) func `no order of events breaks a shard's rules`(seed: UInt64) {
         var generator = SeededGenerator(seed: seed)
         let inputs: [ShardInput] = [
             .begin, .prepared(obstacle: nil),

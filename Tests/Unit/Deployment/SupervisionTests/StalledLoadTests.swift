@@ -9,14 +9,11 @@ import Testing
     private static let stall = GroupDriver.policy.loadStall
 
     private static func weights(_ done: Int, moves: Int) -> LoadingProgress {
-        LoadingProgress(
-            phase: .weights, steps: LoadingProgress.Steps(done: done, total: 29), moves: moves)
+        LoadingProgress(phase: .weights, steps: LoadingProgress.Steps(done: done, total: 29), moves: moves)
     }
 
     /// Two ranks that load, with the progress of each.
-    private func loading(
-        _ first: LoadingProgress?, _ second: LoadingProgress?
-    ) -> GroupDriver {
+    private func loading(_ first: LoadingProgress?, _ second: LoadingProgress?) -> GroupDriver {
         var group = GroupDriver()
         group.set(0, .loading, progress: first)
         group.set(1, .loading, progress: second)
@@ -30,9 +27,7 @@ import Testing
         #expect(group.decide(after: Self.stall - .seconds(1)).end == nil)
         let decision = group.decide(after: .seconds(1))
         #expect(decision.end?.kind == .failure && decision.end?.rank == NodeRank(1))
-        #expect(
-            decision.end?.reason
-                == .loadStalled(rankPlace(1), Self.weights(13, moves: 14), nil, for: Self.stall))
+        #expect(decision.end?.reason == .loadStalled(rankPlace(1), Self.weights(13, moves: 14), nil, for: Self.stall))
     }
 
     @Test func `after half the limit, the group says what it waits for and until when`() {
@@ -75,8 +70,7 @@ import Testing
         case .nothingTold: group = loading(nil, nil)
         case .rankWaits:
             group = loading(Self.weights(1, moves: 1), nil)
-            group.set(
-                1, .waiting, reason: .portInUse(Endpoint(host: "10.0.0.1", port: 8000), "held"))
+            group.set(1, .waiting, reason: .portInUse(Endpoint(host: "10.0.0.1", port: 8000), "held"))
         case .warmup:
             group = loading(LoadingProgress(phase: .warmup, moves: 90), Self.weights(29, moves: 30))
         }

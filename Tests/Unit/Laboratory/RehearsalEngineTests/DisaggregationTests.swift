@@ -8,8 +8,7 @@ import Testing
 @testable import RehearsalEngine
 
 @Suite(.serialized) struct DisaggregationTests {
-    private static let anyRank =
-        "prefill_dp_rank=-1&prefill_cp_rank=-1&target_tp_rank=-1&target_pp_rank=-1"
+    private static let anyRank = "prefill_dp_rank=-1&prefill_cp_rank=-1&target_tp_rank=-1&target_pp_rank=-1"
 
     @Test(arguments: [("600", 503), ("0", 200)])
     func `the bootstrap server answers before the model is loaded, and its route afterwards`(
@@ -42,9 +41,7 @@ import Testing
 
     @Test func `a request without a bootstrap room, or with a wrong room or store, fails`() throws {
         let deployment = try LiveDeployment(subnet: 72, memfabric: "1.0.8")
-        let (prefill, other, decodes) = (
-            deployment.host(1), deployment.host(2), deployment.hosts(3...4)
-        )
+        let (prefill, other, decodes) = (deployment.host(1), deployment.host(2), deployment.hosts(3...4))
         for host in [prefill, other] {
             try deployment.launch(Published.lonePrefill(host, bootstrap: 8998, store: host))
         }
@@ -52,8 +49,7 @@ import Testing
             try deployment.launch(Published.decode(decodes, rank: rank, store: prefill))
         }
         deployment.waitUntilReady(3)
-        #expect(
-            deployment.complete(prefill, 8000, prompt: "a", tokens: 1).contains("bootstrap room"))
+        #expect(deployment.complete(prefill, 8000, prompt: "a", tokens: 1).contains("bootstrap room"))
         func ask(_ host: String, room: Int) -> HTTPResponse {
             deployment.post(
                 decodes[0], 8001, "/generate",
@@ -86,9 +82,7 @@ import Testing
         let log = EngineLog(loop: loop, speaker: "test") { _ in }
         var first: StreamListener? = try openTransferStore(loop, on: endpoint)
         var successes: [Bool] = []
-        let registration = TransferRegistration(
-            loop, at: endpoint, attempts: 3, log: log
-        ) { successes.append($0) }
+        let registration = TransferRegistration(loop, at: endpoint, attempts: 3, log: log) { successes.append($0) }
         registration.dial()
         #expect(loop.run(within: timeout) { registration.isConnected })
         let before = registration.stores
@@ -104,26 +98,20 @@ import Testing
         loop.close()
     }
 
-    @Test func `a dead prefill engine fails no request, and is used again after its restart`()
-        throws
-    {
+    @Test func `a dead prefill engine fails no request, and is used again after its restart`() throws {
         let deployment = try LiveDeployment(subnet: 74)
         let (prefills, decodes) = (deployment.hosts(1...2), deployment.hosts(3...4))
         func prefill(_ index: Int) throws -> Int {
-            try deployment.launch(
-                Published.lonePrefill(
-                    prefills[index], bootstrap: 8998 + index, store: prefills[0]))
+            try deployment.launch(Published.lonePrefill(prefills[index], bootstrap: 8998 + index, store: prefills[0]))
         }
         for index in 0...1 { _ = try prefill(index) }
         for rank in 0...1 {
             try deployment.launch(Published.decode(decodes, rank: rank, store: prefills[0]))
         }
-        try deployment.launchRouter(
-            prefills: [(prefills[0], 8998), (prefills[1], 8999)], decode: decodes[0])
+        try deployment.launchRouter(prefills: [(prefills[0], 8998), (prefills[1], 8999)], decode: decodes[0])
         let router = deployment.host(250)
         func isReady(_ healthy: Int) -> Bool {
-            deployment.get(router, 6688, "/readiness").bodyText.contains(
-                "\"healthy_workers\":\(healthy)")
+            deployment.get(router, 6688, "/readiness").bodyText.contains("\"healthy_workers\":\(healthy)")
         }
         deployment.waitUntilReady(3)
         deployment.wait("all workers") { isReady(3) }
@@ -137,9 +125,7 @@ import Testing
         deployment.wait("the return") { isReady(3) }
     }
 
-    @Test func `without the transfer store, known engines keep working, and new ones must wait`()
-        throws
-    {
+    @Test func `without the transfer store, known engines keep working, and new ones must wait`() throws {
         let deployment = try LiveDeployment(subnet: 76, memfabric: "1.0.8")
         let (prefills, decodes) = (deployment.hosts(1...3), deployment.hosts(4...5))
         func launchPrefill(_ index: Int) throws {
@@ -153,15 +139,13 @@ import Testing
         }
         deployment.waitUntilReady(3)
         // The router names only prefill 1 and 2, so prefill 0 answers no request here.
-        try deployment.launchRouter(
-            prefills: [(prefills[1], 8999), (prefills[2], 9000)], decode: decodes[0])
+        try deployment.launchRouter(prefills: [(prefills[1], 8999), (prefills[2], 9000)], decode: decodes[0])
         deployment.waitForRouter()
         func complete() -> String { deployment.completeThroughRouter(prompt: "a b", tokens: 3) }
         let right = complete()
         #expect(right.split(separator: " ").count == 3 && !right.contains("{"), "\(right)")
         func isReady(_ healthy: Int) -> Bool {
-            deployment.get(deployment.host(250), 6688, "/readiness").bodyText.contains(
-                "\"healthy_workers\":\(healthy)")
+            deployment.get(deployment.host(250), 6688, "/readiness").bodyText.contains("\"healthy_workers\":\(healthy)")
         }
 
         deployment.engines[0].stop()
@@ -204,18 +188,14 @@ import Testing
         let deployment = try LiveDeployment(subnet: 75)
         let router = deployment.host(250)
         try deployment.launchRouter(
-            ["--worker-urls", "http://\(deployment.host(1)):6688", "--host", router]
-                + ["--port", "6688"])
+            ["--worker-urls", "http://\(deployment.host(1)):6688", "--host", router] + ["--port", "6688"])
         #expect(deployment.get(router, 6688, "/liveness").status.code == 200)
         #expect(deployment.get(router, 6688, "/health").status.code == 200)
         #expect(deployment.get(router, 6688, "/readiness").status.code == 503)
         #expect(deployment.completeThroughRouter(prompt: "a", tokens: 1).hasPrefix("503"))
         let second = "http://\(deployment.host(2)):6688"
-        #expect(
-            deployment.post(router, 6688, "/workers", ["url": .string(second)]).status.code == 202)
-        #expect(
-            deployment.post(router, 6688, "/workers", ["url": .string(second)]).bodyText
-                .contains("already exists"))
+        #expect(deployment.post(router, 6688, "/workers", ["url": .string(second)]).status.code == 202)
+        #expect(deployment.post(router, 6688, "/workers", ["url": .string(second)]).bodyText.contains("already exists"))
         try deployment.launch(
             PublishedShard(
                 argv: [
@@ -226,8 +206,7 @@ import Testing
         let answer = deployment.completeThroughRouter(prompt: "a", tokens: 2)
         #expect(answer.split(separator: " ").count == 2)
         let list = try JSONValue(parsing: deployment.get(router, 6688, "/workers").body)
-        let worker = try #require(
-            list["workers"]?.arrayValue?.first { $0["url"]?.stringValue == second })
+        let worker = try #require(list["workers"]?.arrayValue?.first { $0["url"]?.stringValue == second })
         #expect(worker["is_healthy"] == true)
         let id = try #require(worker["id"]?.stringValue)
         let removal = HTTPClientRequest(.delete, "http://\(router):6688/workers/\(id)")

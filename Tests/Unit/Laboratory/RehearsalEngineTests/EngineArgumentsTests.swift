@@ -29,12 +29,10 @@ import Testing
         #expect(prefill.shape.attentionContextParallel == 4)
         #expect(prefill.bootstrapPort == 8999)
         #expect(!prefill.usesDataParallelAttention)
-        let lone = try EngineArguments(
-            parsing: Published.lonePrefill("10.0.0.1", bootstrap: 9001, store: "x").argv)
+        let lone = try EngineArguments(parsing: Published.lonePrefill("10.0.0.1", bootstrap: 9001, store: "x").argv)
         #expect(lone.meetingPoint == nil)
         #expect(lone.nodeCount == 1)
-        let decode = try EngineArguments(
-            parsing: Published.decode(Self.nodes, rank: 3, store: "x").argv)
+        let decode = try EngineArguments(parsing: Published.decode(Self.nodes, rank: 3, store: "x").argv)
         #expect(decode.role == .decode)
         #expect(decode.shape.expertParallel == 64)
         #expect(decode.nodeCount == 4)
@@ -70,26 +68,21 @@ import Testing
         Refusal(argv: "--model-path m --tp-size", exitCode: 2, mentions: "--tp-size"),
         Refusal(argv: "--model-path m --node-rank 0 1", exitCode: 2, mentions: "1"),
         Refusal(argv: "m --model-path m", exitCode: 2, mentions: "unrecognized"),
-        Refusal(
-            argv: "--model-path m --disaggregation-mode both", exitCode: 2, mentions: "'both'"),
+        Refusal(argv: "--model-path m --disaggregation-mode both", exitCode: 2, mentions: "'both'"),
         Refusal(argv: "--model-path m --port 70000", exitCode: 1, mentions: "70000"),
         Refusal(argv: "--model-path m --tp-size 3 --nnodes 2", exitCode: 1, mentions: "divisible"),
-        Refusal(
-            argv: "--model-path m --tp-size 4 --nnodes 2 --dp-size 2", exitCode: 1,
-            mentions: "dp attention"),
+        Refusal(argv: "--model-path m --tp-size 4 --nnodes 2 --dp-size 2", exitCode: 1, mentions: "dp attention"),
         Refusal(
             argv: "--model-path m --tp-size 4 --nnodes 2 --dp-size 2 --enable-dp-attention",
             exitCode: 1, mentions: "Empty address string"),
-        Refusal(
-            argv: "--model-path m --served-model-name a:b", exitCode: 1, mentions: "colon"),
+        Refusal(argv: "--model-path m --served-model-name a:b", exitCode: 1, mentions: "colon"),
         Refusal(argv: "--model-path m --dist-init-addr nowhere", exitCode: 1, mentions: "nowhere"),
     ])
     func `an invalid command is refused with SGLang's own exit code and message`(refusal: Refusal) {
         let argv = refusal.argv.split(separator: " ").map(String.init)
         let error = #expect(throws: ArgumentError.self) { try EngineArguments(parsing: argv) }
         #expect(error?.exitCode == refusal.exitCode)
-        #expect(
-            error?.description.contains(refusal.mentions) == true, "\(String(describing: error))")
+        #expect(error?.description.contains(refusal.mentions) == true, "\(String(describing: error))")
     }
 
     @Test func `all spellings of an argument that SGLang accepts are parsed`() throws {

@@ -26,8 +26,7 @@ import Testing
 
     @Test func `rank 1 reports a healthy state before rank 0 is open`() throws {
         let deployment = try LiveDeployment(subnet: 40)
-        try launch(
-            deployment, rank0: ["GLM_REHEARSAL_LOAD_SECONDS": "600"])
+        try launch(deployment, rank0: ["GLM_REHEARSAL_LOAD_SECONDS": "600"])
         deployment.wait("rank 1's dummy") {
             deployment.get(deployment.host(2), 6688, "/health").status.code == 200
         }
@@ -58,9 +57,7 @@ import Testing
             deployment.get(deployment.host(1), 6688, "/health").status.code != 0
         }
         #expect(deployment.get(deployment.host(1), 6688, "/health").status.code == 503)
-        #expect(
-            deployment.complete(deployment.host(1), 6688, prompt: "a", tokens: 1)
-                .hasPrefix("503"))
+        #expect(deployment.complete(deployment.host(1), 6688, prompt: "a", tokens: 1).hasPrefix("503"))
         #expect(!deployment.hasLogged("ready to roll"))
     }
 
@@ -76,13 +73,11 @@ import Testing
         #expect(deployment.get(deployment.host(1), 6688, "/health").status.code == 0)
     }
 
-    @Test func `if another rank hangs, the health check of rank 0 fails after its timeout`() throws
-    {
+    @Test func `if another rank hangs, the health check of rank 0 fails after its timeout`() throws {
         let deployment = try LiveDeployment(subnet: 44)
         try launch(deployment, ["SGLANG_HEALTH_CHECK_TIMEOUT": "0.3"])
         deployment.waitUntilReady(1)
-        let fault = deployment.post(
-            deployment.host(2), 6688, "/rehearsal/fault", ["fault": "wedge"])
+        let fault = deployment.post(deployment.host(2), 6688, "/rehearsal/fault", ["fault": "wedge"])
         #expect(fault.status.code == 200)
         #expect(deployment.get(deployment.host(1), 6688, "/health").status.code == 503)
         #expect(deployment.get(deployment.host(2), 6688, "/health").status.code == 200)
@@ -97,10 +92,8 @@ import Testing
         deployment.waitUntilReady(1)
         _ = deployment.post(deployment.host(2), 6688, "/rehearsal/fault", ["fault": "wedge"])
         _ = deployment.send(
-            HTTPClientRequest(
-                .get, "http://\(deployment.host(1)):6688/health", timeout: .milliseconds(200)))
-        let loads = try JSONValue(
-            parsing: deployment.get(deployment.host(1), 6688, "/v1/loads").body)
+            HTTPClientRequest(.get, "http://\(deployment.host(1)):6688/health", timeout: .milliseconds(200)))
+        let loads = try JSONValue(parsing: deployment.get(deployment.host(1), 6688, "/v1/loads").body)
         #expect(loads["loads"]?[0]?["num_running_reqs"] == 0)
     }
 
@@ -109,8 +102,7 @@ import Testing
     @Test func `a fault affects only the engine that it names`() throws {
         let deployment = try LiveDeployment(subnet: 45)
         let target = "crash-at-start@\(deployment.host(2))/mixed, leak-child/decode"
-        try launch(
-            deployment, ["GLM_REHEARSAL_FAULT": target.replacing(" ", with: "")])
+        try launch(deployment, ["GLM_REHEARSAL_FAULT": target.replacing(" ", with: "")])
         #expect(deployment.exits == [1: .code(1)])
         #expect(deployment.spawned.isEmpty)
     }
@@ -130,8 +122,7 @@ import Testing
         _ = deployment.loop.run(within: .milliseconds(500)) { false }
         #expect(deployment.get(deployment.host(1), 6688, "/health").status.code == 0)
         #expect(deployment.get(deployment.host(2), 6688, "/health").status.code == 0)
-        #expect(
-            deployment.spawned == [["leaked-child"], ["port-holder", deployment.host(2), "6688"]])
+        #expect(deployment.spawned == [["leaked-child"], ["port-holder", deployment.host(2), "6688"]])
     }
 
     @Test func `an invalid fault is refused`() throws {
@@ -149,9 +140,7 @@ import Testing
         ("HCCL_SOCKET_IFNAME", nil), ("GLOO_SOCKET_IFNAME", "eth99"),
         ("SGLANG_HOST_IP", "192.0.2.1"),
     ])
-    func `an engine whose network settings do not fit the host does not start`(
-        name: String, value: String?
-    ) throws {
+    func `an engine whose network settings do not fit the host does not start`(name: String, value: String?) throws {
         let deployment = try LiveDeployment(subnet: 49)
         let shard = Published.mixed(deployment.hosts(1...2), rank: 0)
         try deployment.launch(shard.with(environment: name, value))
@@ -194,8 +183,7 @@ import Testing
             .json(.post, url, ["text": "long", "sampling_params": ["max_new_tokens": 30]])
         ) { answer = try? $0.get() }
         deployment.wait("a running request") {
-            deployment.get(deployment.host(1), 6688, "/server_info").bodyText
-                .contains("\"running\":1")
+            deployment.get(deployment.host(1), 6688, "/server_info").bodyText.contains("\"running\":1")
         }
         deployment.engines[0].terminate()
         #expect(deployment.exits.isEmpty)

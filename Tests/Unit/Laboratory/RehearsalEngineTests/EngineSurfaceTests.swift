@@ -34,8 +34,7 @@ import Testing
     @Test func `generate streams the growing text with its number of tokens`() throws {
         let deployment = try LiveDeployment(subnet: 60)
         let (host, shape) = try Self.loneMixed(deployment)
-        let answer = KnownAnswer.expected(
-            prompt: "hello there", maxTokens: 3, prefill: nil, decodeOrMixed: shape)
+        let answer = KnownAnswer.expected(prompt: "hello there", maxTokens: 3, prefill: nil, decodeOrMixed: shape)
         let response = deployment.post(
             host, 6688, "/generate",
             [
@@ -53,21 +52,16 @@ import Testing
     @Test func `completions and chat return the same words, each in its own format`() throws {
         let deployment = try LiveDeployment(subnet: 61)
         let (host, shape) = try Self.loneMixed(deployment)
-        let answer = KnownAnswer.expected(
-            prompt: "say it", maxTokens: 3, prefill: nil, decodeOrMixed: shape)
+        let answer = KnownAnswer.expected(prompt: "say it", maxTokens: 3, prefill: nil, decodeOrMixed: shape)
         let body: JSONValue = ["model": "glm-5", "prompt": "say it", "max_tokens": 3]
-        let whole = try JSONValue(
-            parsing: deployment.post(host, 6688, "/v1/completions", body).body)
+        let whole = try JSONValue(parsing: deployment.post(host, 6688, "/v1/completions", body).body)
         #expect(whole["choices"]?[0]?["text"]?.stringValue == answer)
         #expect(whole["usage"]?["completion_tokens"] == 3)
-        let streamed = try events(
-            deployment.post(
-                host, 6688, "/v1/completions", body.adding(["stream": true])))
+        let streamed = try events(deployment.post(host, 6688, "/v1/completions", body.adding(["stream": true])))
         #expect(streamed.compactMap { $0["choices"]?[0]?["text"]?.stringValue }.joined() == answer)
 
         let chatAnswer = KnownAnswer.expected(
-            prompt: KnownAnswer.chatPrompt([("user", "say it")]), maxTokens: 3, prefill: nil,
-            decodeOrMixed: shape)
+            prompt: KnownAnswer.chatPrompt([("user", "say it")]), maxTokens: 3, prefill: nil, decodeOrMixed: shape)
         let chat: JSONValue = [
             "messages": [["role": "user", "content": "say it"]], "max_tokens": 3, "stream": true,
             "stream_options": ["include_usage": true],
@@ -94,8 +88,7 @@ import Testing
     func `each POST request gets the right status`(path: String, body: String, status: Int) throws {
         let deployment = try LiveDeployment(subnet: 62)
         let (host, _) = try Self.loneMixed(deployment)
-        let response = deployment.send(
-            HTTPClientRequest(.post, "http://\(host):6688\(path)", body: Array(body.utf8)))
+        let response = deployment.send(HTTPClientRequest(.post, "http://\(host):6688\(path)", body: Array(body.utf8)))
         #expect(response.status.code == status, "\(response.bodyText)")
         #expect(deployment.exits.isEmpty)
     }

@@ -22,8 +22,7 @@ import Testing
         return deployment
     }
 
-    @Test func `a stopped detokenizer fails the health check only while the engine is idle`() throws
-    {
+    @Test func `a stopped detokenizer fails the health check only while the engine is idle`() throws {
         let deployment = try mixed(subnet: 120)
         let host = deployment.host(1)
         deployment.engines[0].children.stopped = [ChildProcesses.detokenizerTitle]
@@ -61,15 +60,12 @@ import Testing
         let deployment = try LiveDeployment(subnet: 124)
         let (prefill, decode) = (deployment.host(1), deployment.host(2))
         try deployment.launch(Published.lonePrefill(prefill, bootstrap: 8998, store: prefill))
-        try deployment.launch(
-            Published.decode([decode], rank: 0, store: prefill).with("--dp-size", "2"))
+        try deployment.launch(Published.decode([decode], rank: 0, store: prefill).with("--dp-size", "2"))
         try deployment.launchRouter(prefills: [(prefill, 8998)], decode: decode)
         deployment.waitForRouter()
         _ = deployment.post(prefill, 8000, "/rehearsal/fault", ["fault": "failed-write"])
         let streams = (1...3).map { _ in
-            deployment.post(
-                deployment.host(250), 6688, "/v1/completions",
-                ["prompt": "a", "stream": true])
+            deployment.post(deployment.host(250), 6688, "/v1/completions", ["prompt": "a", "stream": true])
         }
         #expect(streams.map(\.status.code) == [200, 200, 200])
         #expect(streams.map { $0.bodyText.contains("transfer failed") } == [true, false, true])

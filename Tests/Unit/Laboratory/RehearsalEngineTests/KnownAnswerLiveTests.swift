@@ -15,24 +15,19 @@ private func shape(_ shard: PublishedShard, _ nodes: [String]) throws -> WorldSh
 }
 
 private func expected(prefill: WorldShape?, _ decodeOrMixed: WorldShape) -> String {
-    KnownAnswer.expected(
-        prompt: prompt, maxTokens: tokenCount, prefill: prefill, decodeOrMixed: decodeOrMixed)
+    KnownAnswer.expected(prompt: prompt, maxTokens: tokenCount, prefill: prefill, decodeOrMixed: decodeOrMixed)
 }
 
 @Suite(.serialized) struct KnownAnswerLiveTests {
-    @Test func `a mixed deployment gives the expected answer, directly and through a router`()
-        throws
-    {
+    @Test func `a mixed deployment gives the expected answer, directly and through a router`() throws {
         let deployment = try LiveDeployment(subnet: 1)
         let nodes = deployment.hosts(1...2)
         for rank in 0...1 { try deployment.launch(Published.mixed(nodes, rank: rank)) }
         deployment.waitUntilReady(1)
-        let answer = expected(
-            prefill: nil, try shape(Published.mixed(nodes, rank: 0), nodes))
+        let answer = expected(prefill: nil, try shape(Published.mixed(nodes, rank: 0), nodes))
         #expect(deployment.complete(nodes[0], 6688, prompt: prompt, tokens: tokenCount) == answer)
         try deployment.launchRouter(
-            ["--worker-urls", "http://\(nodes[0]):6688", "--host", deployment.host(250)]
-                + ["--port", "6688"])
+            ["--worker-urls", "http://\(nodes[0]):6688", "--host", deployment.host(250)] + ["--port", "6688"])
         deployment.waitForRouter()
         #expect(deployment.completeThroughRouter(prompt: prompt, tokens: tokenCount) == answer)
     }
@@ -73,24 +68,20 @@ private func expected(prefill: WorldShape?, _ decodeOrMixed: WorldShape) -> Stri
         let store = groups[0][0]
         for (index, nodes) in groups.enumerated() {
             for rank in 0...1 {
-                try deployment.launch(
-                    Published.prefill(nodes, rank: rank, bootstrap: 8998 + index, store: store))
+                try deployment.launch(Published.prefill(nodes, rank: rank, bootstrap: 8998 + index, store: store))
             }
         }
         for rank in 0...1 {
             try deployment.launch(Published.decode(decodes, rank: rank, store: store))
         }
-        try deployment.launchRouter(
-            prefills: [(groups[0][0], 8998), (groups[1][0], 8999)], decode: decodes[0])
+        try deployment.launchRouter(prefills: [(groups[0][0], 8998), (groups[1][0], 8999)], decode: decodes[0])
         deployment.waitUntilReady(3)
         deployment.wait("both prefills") {
-            deployment.get(deployment.host(250), 6688, "/readiness").bodyText.contains(
-                "\"healthy_workers\":3")
+            deployment.get(deployment.host(250), 6688, "/readiness").bodyText.contains("\"healthy_workers\":3")
         }
         let decode = try shape(Published.decode(decodes, rank: 0, store: store), decodes)
         let answers = try groups.map { nodes in
-            expected(
-                prefill: try shape(Published.prefill(nodes, rank: 0, store: store), nodes), decode)
+            expected(prefill: try shape(Published.prefill(nodes, rank: 0, store: store), nodes), decode)
         }
         let got = (0..<4).map { _ in
             deployment.completeThroughRouter(prompt: prompt, tokens: tokenCount)
@@ -99,25 +90,20 @@ private func expected(prefill: WorldShape?, _ decodeOrMixed: WorldShape) -> Stri
         #expect(got[0] == got[2] && got[1] == got[3] && got[0] != got[1])
     }
 
-    @Test func `a 4P1D deployment gives four expected answers, with a decode group of four nodes`()
-        throws
-    {
+    @Test func `a 4P1D deployment gives four expected answers, with a decode group of four nodes`() throws {
         let deployment = try LiveDeployment(subnet: 4)
         let (prefills, decodes) = (deployment.hosts(1...4), deployment.hosts(5...8))
         let store = prefills[0]
         for (index, host) in prefills.enumerated() {
-            try deployment.launch(
-                Published.lonePrefill(host, bootstrap: 8998 + index, store: store))
+            try deployment.launch(Published.lonePrefill(host, bootstrap: 8998 + index, store: store))
         }
         for rank in 0...3 {
             try deployment.launch(Published.decode(decodes, rank: rank, store: store))
         }
-        try deployment.launchRouter(
-            prefills: prefills.enumerated().map { ($1, 8998 + $0) }, decode: decodes[0])
+        try deployment.launchRouter(prefills: prefills.enumerated().map { ($1, 8998 + $0) }, decode: decodes[0])
         deployment.waitUntilReady(5)
         deployment.wait("all workers") {
-            deployment.get(deployment.host(250), 6688, "/readiness").bodyText.contains(
-                "\"healthy_workers\":5")
+            deployment.get(deployment.host(250), 6688, "/readiness").bodyText.contains("\"healthy_workers\":5")
         }
         let decode = try shape(Published.decode(decodes, rank: 0, store: store), decodes)
         let answers = try prefills.map { host in
@@ -144,8 +130,7 @@ private func expected(prefill: WorldShape?, _ decodeOrMixed: WorldShape) -> Stri
                     .with("--node-rank", String(rank)).with("--disaggregation-mode", "null"))
         }
         deployment.waitUntilReady(1)
-        let shard = Published.decode(nodes, rank: 0, store: store)
-            .with("--disaggregation-mode", "null")
+        let shard = Published.decode(nodes, rank: 0, store: store).with("--disaggregation-mode", "null")
         let got = deployment.complete(nodes[0], 8001, prompt: prompt, tokens: tokenCount)
         #expect(got != expected(prefill: nil, try shape(shard, nodes)))
         #expect(got == expected(prefill: nil, try shape(shard, world)))
@@ -158,8 +143,8 @@ private func expected(prefill: WorldShape?, _ decodeOrMixed: WorldShape) -> Stri
         case wrongStoreAddress, wrongStorePort, wrongBootstrapPort, wrongBootstrapAddress
         case secondNodeAsDecode, rankOutside, foreignMaster
 
-        /// The text in a log or in the answer that shows the mistake. A missing answer alone proves
-        /// nothing, because it may only be late.
+        /// The text in a log or in the answer that shows the mistake. A missing answer alone proves nothing, because it
+        /// may only be late.
         var symptom: String {
             switch self {
             case .none: "ready to roll"
@@ -207,11 +192,9 @@ private func expected(prefill: WorldShape?, _ decodeOrMixed: WorldShape) -> Stri
         case .foreignMaster:
             shards[2] = shards[2].with("--dist-init-addr", "\(decodes[1]):5000")
         case .wrongStoreAddress:
-            shards[2] = shards[2].with(
-                environment: "ASCEND_MF_STORE_URL", "tcp://\(decodes[0]):24670")
+            shards[2] = shards[2].with(environment: "ASCEND_MF_STORE_URL", "tcp://\(decodes[0]):24670")
         case .wrongStorePort:
-            shards[1] = shards[1].with(
-                environment: "ASCEND_MF_STORE_URL", "tcp://\(prefills[0]):24671")
+            shards[1] = shards[1].with(environment: "ASCEND_MF_STORE_URL", "tcp://\(prefills[0]):24671")
         case .wrongBootstrapPort: router.bootstrap = 8999
         case .wrongBootstrapAddress: router.prefill = prefills[1]
         case .secondNodeAsDecode: router.decode = decodes[1]
@@ -220,8 +203,7 @@ private func expected(prefill: WorldShape?, _ decodeOrMixed: WorldShape) -> Stri
             prefill: try shape(Published.prefill(prefills, rank: 0, store: store), prefills),
             try shape(Published.decode(decodes, rank: 0, store: store), decodes))
         for shard in shards { try deployment.launch(shard.with("--dist-timeout", "2")) }
-        try deployment.launchRouter(
-            prefills: [(router.prefill, router.bootstrap)], decode: router.decode)
+        try deployment.launchRouter(prefills: [(router.prefill, router.bootstrap)], decode: router.decode)
         deployment.wait("\(mistake.rawValue) to take effect") {
             let answers = deployment.get(deployment.host(250), 6688, "/readiness").status.code
             return answers == 200 || deployment.exits.count >= 2
@@ -240,18 +222,15 @@ private func expected(prefill: WorldShape?, _ decodeOrMixed: WorldShape) -> Stri
         if mistake == .wrongHTTPPort { heal(deployment, decodes[0], 8002, gives: right) }
     }
 
-    /// Whether both groups serve and the router has found the prefill engine, while it looks for
-    /// the decode engine at another port.
+    /// Whether both groups serve and the router has found the prefill engine, while it looks for the decode engine at
+    /// another port.
     private func isReadyBut(_ port: Int, _ deployment: LiveDeployment) -> Bool {
         deployment.lines.count { $0.contains("ready to roll") } == 2
             && deployment.hasLogged(":\(port)") && deployment.hasLogged("is healthy")
     }
 
-    /// After it learns the right port, the router gives the expected answer. So nothing else was
-    /// wrong.
-    private func heal(
-        _ deployment: LiveDeployment, _ decode: String, _ port: Int, gives right: String
-    ) {
+    /// After it learns the right port, the router gives the expected answer. So nothing else was wrong.
+    private func heal(_ deployment: LiveDeployment, _ decode: String, _ port: Int, gives right: String) {
         let added = deployment.post(
             deployment.host(250), 6688, "/workers",
             ["url": .string("http://\(decode):\(port)"), "worker_type": "decode"])

@@ -1,5 +1,5 @@
-// A complete deployment on one event loop. Engines and routers behave like processes. Each has its
-// own address in 127.77.<subnet>.0/24.
+// A complete deployment on one event loop. Engines and routers behave like processes. Each has its own address in
+// 127.77.<subnet>.0/24.
 
 import Base
 import EventLoop
@@ -83,14 +83,9 @@ final class LiveDeployment {
     }
 
     /// Runs the loop until the condition holds. Otherwise the test fails and shows the log.
-    func wait(
-        _ what: String,
-        at location: SourceLocation = #_sourceLocation, until condition: () -> Bool
-    ) {
+    func wait(_ what: String, at location: SourceLocation = #_sourceLocation, until condition: () -> Bool) {
         let holds = loop.run(within: timeout, until: condition)
-        #expect(
-            holds, "waited for \(what); the log ends with\n\(log(last: 30))",
-            sourceLocation: location)
+        #expect(holds, "waited for \(what); the log ends with\n\(log(last: 30))", sourceLocation: location)
     }
 
     func log(last count: Int) -> String { lines.suffix(count).joined(separator: "\n") }

@@ -17,8 +17,7 @@ import Testing
             deployment = try LiveDeployment(subnet: subnet)
             self.environment = environment
             try launch(.prefill, .decode)
-            try deployment.launchRouter(
-                prefills: [(deployment.host(1), 8998)], decode: deployment.host(2))
+            try deployment.launchRouter(prefills: [(deployment.host(1), 8998)], decode: deployment.host(2))
             deployment.waitForRouter()
         }
 
@@ -35,8 +34,7 @@ import Testing
                     }
                 engines[role] = try shards.map {
                     try deployment.launch(
-                        PublishedShard(
-                            argv: $0.argv, environment: $0.environment.merging(environment) { $1 }))
+                        PublishedShard(argv: $0.argv, environment: $0.environment.merging(environment) { $1 }))
                 }
                 launches += 1
             }
@@ -59,8 +57,7 @@ import Testing
             try pair.launch(.decode)
         }
         #expect(pair.transfers() == meetsThirdDecode)
-        #expect(
-            pair.deployment.hasLogged("invalid id: 64 valid range: [0, 64)") != meetsThirdDecode)
+        #expect(pair.deployment.hasLogged("invalid id: 64 valid range: [0, 64)") != meetsThirdDecode)
         try pair.launch(.prefill)
         #expect(pair.transfers())
     }
@@ -69,16 +66,12 @@ import Testing
     func `an old SGLang cannot transfer with a new MemFabric that is selected`(
         version: String, transfers: Bool
     ) throws {
-        let pair = try Pair(
-            subnet: 79,
-            ["GLM_REHEARSAL_MEMFABRIC": version, "GLM_REHEARSAL_SGLANG": "0.5.12.post1"])
+        let pair = try Pair(subnet: 79, ["GLM_REHEARSAL_MEMFABRIC": version, "GLM_REHEARSAL_SGLANG": "0.5.12.post1"])
         #expect(pair.transfers() == transfers)
     }
 
     @Test(arguments: [Role.prefill, .decode])
-    func `with stale partners a lone restart breaks the transfer, and a joint one mends it`(
-        role: Role
-    ) throws {
+    func `with stale partners a lone restart breaks the transfer, and a joint one mends it`(role: Role) throws {
         var pair = try Pair(subnet: 80, ["GLM_REHEARSAL_FAULT": "stale-partners"])
         #expect(pair.transfers())
         try pair.launch(role)

@@ -59,9 +59,7 @@ enum Published {
     }
 
     /// The prefill engine of the 64K and 2P1D deployments: pipeline stages over two nodes.
-    static func prefill(
-        _ nodes: [String], rank: Int, bootstrap: Int = 8998, store: String
-    ) -> PublishedShard {
+    static func prefill(_ nodes: [String], rank: Int, bootstrap: Int = 8998, store: String) -> PublishedShard {
         PublishedShard(
             argv: words(
                 """

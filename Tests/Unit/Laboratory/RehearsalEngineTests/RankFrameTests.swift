@@ -4,8 +4,7 @@ import Testing
 @testable import RehearsalEngine
 
 @Suite struct RankFrameTests {
-    private static let row = DeviceWork(
-        device: 63, layer: 7, expert: 255, value: [1, -2, 3, -4, 5, -6, .max, .min])
+    private static let row = DeviceWork(device: 63, layer: 7, expert: 255, value: [1, -2, 3, -4, 5, -6, .max, .min])
 
     @Test func `frames are decoded correctly, however the stream is divided`() throws {
         let work = [Self.row, Self.row]

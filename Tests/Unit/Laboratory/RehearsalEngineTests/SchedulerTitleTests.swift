@@ -11,9 +11,7 @@ import Testing
     @Test func `pipeline stages are distributed over the nodes`() throws {
         let titles = try (0..<2).map { rank in
             try EngineArguments(
-                parsing: Published.prefill(
-                    Self.nodes, rank: rank, bootstrap: 8998, store: "x"
-                ).argv
+                parsing: Published.prefill(Self.nodes, rank: rank, bootstrap: 8998, store: "x").argv
             ).schedulerTitles
         }
         #expect(titles.map(\.count) == [16, 16])
@@ -23,12 +21,8 @@ import Testing
         #expect(Set(titles.joined()).count == 32)
     }
 
-    @Test func `the tensor ranks of one stage are distributed over the nodes, with their DP rank`()
-        throws
-    {
-        let last = try EngineArguments(
-            parsing: Published.decode(Self.nodes, rank: 3, store: "x").argv
-        ).schedulerTitles
+    @Test func `the tensor ranks of one stage are distributed over the nodes, with their DP rank`() throws {
+        let last = try EngineArguments(parsing: Published.decode(Self.nodes, rank: 3, store: "x").argv).schedulerTitles
         #expect(last.count == 16)
         #expect(last.first?.contains("_TP48_") == true && last.last?.contains("_TP63_") == true)
         #expect(last.allSatisfy { $0.hasPrefix("sglang::scheduler_DP") })

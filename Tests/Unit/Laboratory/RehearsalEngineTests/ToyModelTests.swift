@@ -33,18 +33,15 @@ private func permutations(_ elements: [Int]) -> [[Int]] {
     private static let prompt = "The quick brown fox jumps over the lazy dog"
 
     private static func decode(_ nodes: [String]) throws -> WorldShape {
-        try WorldShape(
-            role: .decode, tensorParallel: 64, expertParallel: 64, dataParallel: 64, nodes: nodes)
+        try WorldShape(role: .decode, tensorParallel: 64, expertParallel: 64, dataParallel: 64, nodes: nodes)
     }
 
     private static func answer(_ shape: WorldShape, tokens: Int = 16) -> String {
-        KnownAnswer.expected(
-            prompt: prompt, maxTokens: tokens, prefill: nil, decodeOrMixed: shape)
+        KnownAnswer.expected(prompt: prompt, maxTokens: tokens, prefill: nil, decodeOrMixed: shape)
     }
 
     @Test func `the answer is the same in every build`() throws {
-        let shape = try WorldShape(
-            role: .mixed, tensorParallel: 4, expertParallel: 4, nodes: ["10.0.0.1"])
+        let shape = try WorldShape(role: .mixed, tensorParallel: 4, expertParallel: 4, nodes: ["10.0.0.1"])
         #expect(Self.answer(shape, tokens: 6) == "lunar vapor birch birch frost gorge")
     }
 
@@ -70,8 +67,7 @@ private func permutations(_ elements: [Int]) -> [[Int]] {
                     shape, nodeRank: rank, marksAnswers: true, schedulers: Gate()
                 ) { _, _ in answers += 1 }
                 fabric.onRefusal = { _ in refusals += 1 }
-                fabric.receive(
-                    RankFrame(.experts, tag: 1, [DeviceWork(device: device, value: .one)]), from: 0)
+                fabric.receive(RankFrame(.experts, tag: 1, [DeviceWork(device: device, value: .one)]), from: 0)
                 #expect([answers, refusals] == (device / 16 == rank ? [1, 0] : [0, 1]))
             }
         }
@@ -85,14 +81,10 @@ private func permutations(_ elements: [Int]) -> [[Int]] {
             try WorldShape(role: .mixed, tensorParallel: 16, expertParallel: 8, nodes: nodes),
             try WorldShape(role: .mixed, tensorParallel: 8, expertParallel: 4, nodes: nodes),
             try WorldShape(role: .mixed, tensorParallel: 8, expertParallel: 8, nodes: ["a"]),
+            try WorldShape(role: .mixed, tensorParallel: 8, pipelineParallel: 2, expertParallel: 8, nodes: nodes),
+            try WorldShape(role: .mixed, tensorParallel: 8, expertParallel: 8, dataParallel: 2, nodes: nodes),
             try WorldShape(
-                role: .mixed, tensorParallel: 8, pipelineParallel: 2, expertParallel: 8,
-                nodes: nodes),
-            try WorldShape(
-                role: .mixed, tensorParallel: 8, expertParallel: 8, dataParallel: 2, nodes: nodes),
-            try WorldShape(
-                role: .mixed, tensorParallel: 8, expertParallel: 8, attentionContextParallel: 2,
-                nodes: nodes),
+                role: .mixed, tensorParallel: 8, expertParallel: 8, attentionContextParallel: 2, nodes: nodes),
         ]
         #expect(Set(shapes.map(\.marks)).count == shapes.count)
         #expect(Set(shapes.map { Self.answer($0) }).count == shapes.count)
@@ -105,8 +97,7 @@ private func permutations(_ elements: [Int]) -> [[Int]] {
         let decodes = try ["d", "e"].map { try Self.decode([$0, "x"]) }
         let answers = prefills.flatMap { prefill in
             decodes.map {
-                KnownAnswer.expected(
-                    prompt: Self.prompt, maxTokens: 8, prefill: prefill, decodeOrMixed: $0)
+                KnownAnswer.expected(prompt: Self.prompt, maxTokens: 8, prefill: prefill, decodeOrMixed: $0)
             }
         }
         #expect(Set(answers).count == 4)
@@ -114,13 +105,11 @@ private func permutations(_ elements: [Int]) -> [[Int]] {
 
     @Test(arguments: [1, 63, 64, 65, 1000])
     func `every word of a prompt changes the answer`(length: Int) throws {
-        let shape = try WorldShape(
-            role: .mixed, tensorParallel: 2, expertParallel: 2, nodes: ["a"])
+        let shape = try WorldShape(role: .mixed, tensorParallel: 2, expertParallel: 2, nodes: ["a"])
         let words = (0..<length).map { "w\($0)" }
         func answer(_ words: [String]) -> String {
             KnownAnswer.expected(
-                prompt: words.joined(separator: " "), maxTokens: 12, prefill: nil,
-                decodeOrMixed: shape)
+                prompt: words.joined(separator: " "), maxTokens: 12, prefill: nil, decodeOrMixed: shape)
         }
         let whole = answer(words)
         for index in Set([0, length / 2, length - 1]) {
@@ -138,9 +127,7 @@ private func permutations(_ elements: [Int]) -> [[Int]] {
             try WorldShape(role: .mixed, tensorParallel: 4, expertParallel: 3, nodes: ["a"])
         }
         #expect(throws: ArgumentError.self) {
-            try WorldShape(
-                role: .mixed, tensorParallel: 1, pipelineParallel: 9, expertParallel: 1,
-                nodes: ["a"])
+            try WorldShape(role: .mixed, tensorParallel: 1, pipelineParallel: 9, expertParallel: 1, nodes: ["a"])
         }
     }
 }

@@ -23,17 +23,13 @@ import Testing
         }
     }
 
-    @Test func `after twenty minutes of faults no memory has grown`()
-        throws
-    {
+    @Test func `after twenty minutes of faults no memory has grown`() throws {
         var scenario = try SimulationConfiguration.scenario(seed: 3, nodeCount: 5)
         scenario.endures()
         var simulation = ClusterSimulation(scenario)
         var lived: [Duration] = []
         let result = simulation.endure(.seconds(1200), period: .seconds(120)) { lived.append($0) }
-        #expect(
-            result.violation == nil,
-            "\(result.violation ?? "") \(scenario.replayCommand) --hours 1")
+        #expect(result.violation == nil, "\(result.violation ?? "") \(scenario.replayCommand) --hours 1")
         #expect(lived.count == 10 && result.simulated > .seconds(1200))
         let lives = simulation.hosts.map(\.runID)
         for index in scenario.survivors { #expect(lives[index] == 1) }

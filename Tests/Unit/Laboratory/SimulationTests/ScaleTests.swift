@@ -54,9 +54,7 @@ import Testing
     @Test(.enabled(if: getenv("GLM_TEST_SCALE") != nil))
     func `a node costs about the same processor time in every size`() throws {
         let sizes = getenv("GLM_TEST_SCALE").map { String(cString: $0) } ?? ""
-        print(
-            "| nodes | formation: processor time | per node and second: processor time | steps | bytes |"
-        )
+        print("| nodes | formation: processor time | per node and second: processor time | steps | bytes |")
         print("|---|---|---|---|---|")
         var times: [Double] = []
         for size in sizes.split(separator: ",").compactMap({ Int($0) }) {

@@ -33,11 +33,8 @@ struct ScaleTrial {
                 groups: \(decodeGroups)
             """
         let profile = try Profile.parse(text, file: "scale")
-        let deployment = Deployment(
-            profile: profile, modelPath: "/models/glm-5.1",
-            engine: .rehearsal)
-        var configuration = SimulationConfiguration(
-            seed: 1, nodeCount: nodeCount, deployment: deployment)
+        let deployment = Deployment(profile: profile, modelPath: "/models/glm-5.1", engine: .rehearsal)
+        var configuration = SimulationConfiguration(seed: 1, nodeCount: nodeCount, deployment: deployment)
         configuration.hangChance = 0
         // MemFabric 1.3.0 allows only two such decode groups.
         if decodeGroups > 2 { configuration.memfabric = "1.1.4" }
@@ -72,8 +69,7 @@ struct ScaleTrial {
         simulation.advance(to: simulation.now + duration)
         let seconds = Double(simulation.nodes.count) * duration.inSeconds
         return Cost(
-            steps: Double(simulation.steps - steps) / seconds,
-            bytes: Double(simulation.sentBytes - bytes) / seconds)
+            steps: Double(simulation.steps - steps) / seconds, bytes: Double(simulation.sentBytes - bytes) / seconds)
     }
 
     /// These nodes lose power at the same moment and do not return.

@@ -8,9 +8,7 @@ import Testing
 
 @Suite struct ScenarioTests {
     @Test(arguments: [5, 7, 42] as [UInt64])
-    func `a seed gives the same run, also from its text and while the states are counted`(
-        seed: UInt64
-    ) throws {
+    func `a seed gives the same run, also from its text and while the states are counted`(seed: UInt64) throws {
         let scenario = try SimulationConfiguration.scenario(seed: seed)
         let read = try SimulationConfiguration(text: scenario.text)
         var first = ClusterSimulation(scenario, keepsTranscript: true)

@@ -8,9 +8,7 @@ import Testing
 @testable import Simulation
 
 @Suite struct SeedTests {
-    @Test func `sixty simulations reach every fault and state without a broken invariant`()
-        async throws
-    {
+    @Test func `sixty simulations reach every fault and state without a broken invariant`() async throws {
         // Preemptions are rare. One of the last two seeds has one.
         let scenarios = try (Array(1...58 as ClosedRange<UInt64>) + [159, 160]).map {
             try SimulationConfiguration.scenario(seed: $0)
@@ -32,9 +30,7 @@ import Testing
         ]
         let missing = (Fault.Kind.allCases.map(\.rawValue) + events).filter { counters[$0] == nil }
         #expect(missing.isEmpty, "sixty seeds without \(missing)")
-        #expect(
-            Set(scenarios.map(\.deployment.profile.name)).count
-                == SimulationConfiguration.profileNames.count)
+        #expect(Set(scenarios.map(\.deployment.profile.name)).count == SimulationConfiguration.profileNames.count)
         let needed = Coverage.states.filter {
             $0.hasPrefix("node ") || $0 == "ended decode nodeLost" || $0 == "shard decode exited"
         }

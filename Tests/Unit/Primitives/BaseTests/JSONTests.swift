@@ -1,5 +1,4 @@
-// JSON: a written document is parsed to the same value, invalid JSON is refused at its position,
-// and nothing crashes.
+// JSON: a written document is parsed to the same value, invalid JSON is refused at its position, and nothing crashes.
 
 import Base
 import Testing
@@ -14,8 +13,7 @@ import Testing
         #expect(try JSONValue(parsing: text).compact == text)
     }
 
-    @Test func `members keep their order, and the readable form is indented by two spaces`() throws
-    {
+    @Test func `members keep their order, and the readable form is indented by two spaces`() throws {
         let document: JSONValue = ["z": 1, "a": [true, nil], "empty": [], "none": [:]]
         let text = """
             {
@@ -83,9 +81,7 @@ import Testing
         #expect(JSONValue.array([.number(.infinity), .number(.nan)]).compact == "[null,null]")
     }
 
-    @Test(arguments: UInt64(0)..<20) func `random documents are parsed to the same value`(
-        seed: UInt64
-    ) throws {
+    @Test(arguments: UInt64(0)..<20) func `random documents are parsed to the same value`(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         for _ in 0..<100 {
             let document = randomDocument(depth: 0, using: &generator)
@@ -112,9 +108,7 @@ import Testing
         }
     }
 
-    private func randomDocument(
-        depth: Int, using generator: inout SeededGenerator
-    ) -> JSONValue {
+    private func randomDocument(depth: Int, using generator: inout SeededGenerator) -> JSONValue {
         let count = Int.random(in: 0...4, using: &generator)
         switch Int.random(in: 0..<(depth < 4 ? 7 : 5), using: &generator) {
         case 0: return nil
@@ -123,14 +117,11 @@ import Testing
         case 3: return .number(Double.random(in: -1e9...1e9, using: &generator) / 3)
         case 4: return .string(randomText(using: &generator))
         case 5:
-            return .array(
-                (0..<count).map { _ in randomDocument(depth: depth + 1, using: &generator) })
+            return .array((0..<count).map { _ in randomDocument(depth: depth + 1, using: &generator) })
         default:
             return .object(
                 (0..<count).map { _ in
-                    .init(
-                        randomText(using: &generator),
-                        randomDocument(depth: depth + 1, using: &generator))
+                    .init(randomText(using: &generator), randomDocument(depth: depth + 1, using: &generator))
                 })
         }
     }

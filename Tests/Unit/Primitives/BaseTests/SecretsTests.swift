@@ -6,10 +6,7 @@ import Testing
 @Suite struct SecretsTests {
     @Test(arguments: [
         ("--api-key a --port 1", "--api-key <secret> --port 1"),
-        (
-            "--api-keys a b --admin-api-key=c=",
-            "--api-keys <secret> <secret> --admin-api-key=<secret>"
-        ),
+        ("--api-keys a b --admin-api-key=c=", "--api-keys <secret> <secret> --admin-api-key=<secret>"),
         ("env HF_TOKEN=a --env=HF_TOKEN=b", "env HF_TOKEN=<secret> --env=HF_TOKEN=<secret>"),
         ("--db redis://me:a@h/0 proxy=http://me:a@h", "--db <secret> proxy=<secret>"),
         ("--max-tokens 8 --url http://h/@a key", "--max-tokens 8 --url http://h/@a key"),

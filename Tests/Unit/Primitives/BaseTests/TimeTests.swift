@@ -90,9 +90,7 @@ import Testing
         (1, 5), (2, 10), (3, 20), (4, 40), (5, 80), (6, 160), (7, 320), (8, 600), (9, 600),
         (1_000_000, 600),
     ])
-    func `the backoff doubles up to its limit, and up to half of it is random`(
-        attempt: Int, seconds: Int
-    ) {
+    func `the backoff doubles up to its limit, and up to half of it is random`(attempt: Int, seconds: Int) {
         for seed in UInt64(0)..<20 {
             var generator = SeededGenerator(seed: seed)
             let delay = Self.backoff.delay(attempt: attempt, using: &generator)

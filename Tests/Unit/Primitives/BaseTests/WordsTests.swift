@@ -13,15 +13,13 @@ import Testing
     }
 
     @Test func `the name of a shard contains its group, generation and rank`() {
-        let shard = ShardID(
-            group: GroupName("prefill-0"), generation: Generation(3), rank: NodeRank(1))
+        let shard = ShardID(group: GroupName("prefill-0"), generation: Generation(3), rank: NodeRank(1))
         #expect(shard.description == "prefill-0.g3.r1")
     }
 
     @Test func `shards are sorted by group, generation and rank, with numbers in numeric order`() {
         let shards = [("a", 2, 0), ("a", 10, 0), ("a", 10, 2), ("a", 10, 10), ("b", 1, 0)].map {
-            ShardID(
-                group: GroupName($0.0), generation: Generation($0.1), rank: NodeRank($0.2))
+            ShardID(group: GroupName($0.0), generation: Generation($0.1), rank: NodeRank($0.2))
         }
         #expect(shards.reversed().sorted() == shards)
     }

@@ -17,12 +17,10 @@ import Testing
         ("f6", "null"),
         (
             "98190102030405060708090a0b0c0d0e0f101112131415161718181819",
-            "[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, "
-                + "24, 25]"
+            "[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, " + "24, 25]"
         ),
     ])
-    func `the examples of RFC 8949 are decoded and encoded`(hex: String, diagnostic: String) throws
-    {
+    func `the examples of RFC 8949 are decoded and encoded`(hex: String, diagnostic: String) throws {
         let value = try CBORValue(decoding: bytes(hex))
         #expect(value.description == diagnostic)
         #expect(hexadecimal(value.encoded) == hex)
@@ -81,9 +79,7 @@ import Testing
         }
     }
 
-    @Test(arguments: UInt64(0)..<20) func `random values are decoded to the same value`(
-        seed: UInt64
-    ) throws {
+    @Test(arguments: UInt64(0)..<20) func `random values are decoded to the same value`(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         for _ in 0..<100 {
             let value = randomItem(depth: 0, using: &generator)
@@ -92,15 +88,12 @@ import Testing
     }
 
     @Test(arguments: UInt64(0)..<20)
-    func `every truncated value is an error, and damaged bytes never crash the decoder`(
-        seed: UInt64
-    ) {
+    func `every truncated value is an error, and damaged bytes never crash the decoder`(seed: UInt64) {
         var generator = SeededGenerator(seed: seed)
         for _ in 0..<20 {
             let bytes = randomItem(depth: 0, using: &generator).encoded
             for length in 0..<bytes.count {
-                #expect(throws: CBORError.self, "seed \(seed), \(length) of \(hexadecimal(bytes))")
-                {
+                #expect(throws: CBORError.self, "seed \(seed), \(length) of \(hexadecimal(bytes))") {
                     try CBORValue(decoding: Array(bytes[..<length]))
                 }
             }
@@ -116,9 +109,7 @@ import Testing
         }
     }
 
-    private func randomItem(
-        depth: Int, using generator: inout SeededGenerator
-    ) -> CBORValue {
+    private func randomItem(depth: Int, using generator: inout SeededGenerator) -> CBORValue {
         let number = generator.next() >> UInt64.random(in: 0..<64, using: &generator)
         let count = Int.random(in: 0...5, using: &generator)
         switch Int.random(in: 0..<(depth < 5 ? 9 : 6), using: &generator) {
@@ -154,8 +145,7 @@ extension Pair {
     @Test func `records of older and newer versions are read`() throws {
         let older = CBORValue.array([.text("a")])
         let newer = CBORValue.array([.text("a"), .unsigned(7), .array([.null]), .bytes([1])])
-        #expect(
-            try [Pair](decoding: [older, newer, older].encoded) == [Pair(), Pair(added: 7), Pair()])
+        #expect(try [Pair](decoding: [older, newer, older].encoded) == [Pair(), Pair(added: 7), Pair()])
         #expect(try Pair(decoding: Pair().encoded) == Pair())
     }
 
@@ -194,9 +184,7 @@ extension Pair {
         ("81f5", "expected a text at byte 1, found true"),
         ("80", "expected String at byte 1, found the end of the array"),
     ])
-    func `errors name the expected value, its position and the value found`(
-        hex: String, text: String
-    ) {
+    func `errors name the expected value, its position and the value found`(hex: String, text: String) {
         let error = #expect(throws: CBORError.self) { try Pair(decoding: bytes(hex)) }
         #expect(error?.description == text)
     }

@@ -55,14 +55,8 @@ private func problems(_ text: String) -> [String] {
         ),
         ("a: 1\n---\nb: 2", ["a.yaml:2:1: expected one document; remove the \"---\""]),
         ("? [x]\n: 1", ["a.yaml:1:3: expected a text as name, found a list"]),
-        (
-            String(repeating: "[", count: 40),
-            ["a.yaml:1:33: expected at most 32 levels of lists and maps"]
-        ),
-        (
-            String(repeating: "x", count: 1 << 20) + "y",
-            ["a.yaml:1:1: expected at most 1 MiB of text"]
-        ),
+        (String(repeating: "[", count: 40), ["a.yaml:1:33: expected at most 32 levels of lists and maps"]),
+        (String(repeating: "x", count: 1 << 20) + "y", ["a.yaml:1:1: expected at most 1 MiB of text"]),
     ])
     func `text that could be misunderstood is refused`(text: String, expected: [String]) {
         #expect(problems(text) == expected)
@@ -87,14 +81,9 @@ private func problems(_ text: String) -> [String] {
                 + "while parsing a flow sequence, which begins here and is still open in line 3"
         ),
         ("a:\n\tb: 1\n", "a.yaml:2:1: expected YAML: found a tab; indent with spaces"),
-        (
-            "a: 1\nb:\n  - c\n\t- d\n",
-            "a.yaml:4:1: expected YAML: found a tab; indent with spaces"
-        ),
+        ("a: 1\nb:\n  - c\n\t- d\n", "a.yaml:4:1: expected YAML: found a tab; indent with spaces"),
     ])
-    func `a missing bracket is reported where it was opened, and a tab as a tab`(
-        text: String, expected: String
-    ) {
+    func `a missing bracket is reported where it was opened, and a tab as a tab`(text: String, expected: String) {
         #expect(problems(text) == [expected])
     }
 

@@ -53,8 +53,7 @@ import YAML
                 """) == [
                     "a.yaml:1:1: prot: unknown field; did you mean \"port\"?",
                     "a.yaml:1:1: expected the field \"port\"",
-                    "a.yaml:2:7: wait: expected a duration such as 500ms, 30s, 10m or 2h, "
-                        + "found \"5 minutes\"",
+                    "a.yaml:2:7: wait: expected a duration such as 500ms, 30s, 10m or 2h, " + "found \"5 minutes\"",
                     "a.yaml:3:7: mode: unknown value \"fail-statik\"; did you mean \"fail-static\"?",
                     "a.yaml:4:5: on: expected true or false, found the quoted text \"true\"",
                     "a.yaml:6:5: nodes[0]: expected the field \"name\"",
@@ -97,9 +96,7 @@ import YAML
         let addresses = (1...4).map { "127.0.0.\($0)" }
         #expect(nearestName(to: "127.0.0.8", in: addresses) == nil)
         #expect(nearestName(to: "127.00.1", in: addresses) == "127.0.0.1")
-        #expect(
-            suggestion(for: "127.0.0.8", in: addresses)
-                == "; known: 127.0.0.1, 127.0.0.2, 127.0.0.3, 127.0.0.4")
+        #expect(suggestion(for: "127.0.0.8", in: addresses) == "; known: 127.0.0.1, 127.0.0.2, 127.0.0.3, 127.0.0.4")
         #expect(
             unknown("node", "node-9", known: ["node-1", "node-2"])
                 == "there is no node \"node-9\". There are: node-1, node-2")
@@ -109,9 +106,7 @@ import YAML
     }
 
     @Test(arguments: [("", "", 0), ("abc", "", 3), ("abc", "acb", 1), ("kitten", "sitting", 3)])
-    func `the number of changes between two words is counted`(
-        left: String, right: String, distance: Int
-    ) {
+    func `the number of changes between two words is counted`(left: String, right: String, distance: Int) {
         #expect(editDistance(left, right) == distance)
         #expect(editDistance(right, left) == distance)
     }

@@ -21,7 +21,8 @@ EntryClass = [GlmMoeDsaForCausalLM, LlamaForCausalLM]
 AttentionBackendRegistry.register("torch_native", _dispatch_mla_subtype)
 TorchNativeAttnBackend.get_cpu_graph_seq_len_fill_value = lambda _: 1
 
-PREFILL_SECONDS, TOKEN_SECONDS = (float(os.environ.get(f"GLM_REHEARSAL_{name}_SECONDS", 0)) for name in ("PREFILL", "TOKEN"))
+PREFILL_SECONDS, TOKEN_SECONDS = (float(os.environ.get(f"GLM_REHEARSAL_{name}_SECONDS", 0))
+                                  for name in ("PREFILL", "TOKEN"))
 
 
 def with_time_of_a_large_model(forward):

@@ -1,5 +1,6 @@
-// The judge of the world. It checks three promises: no harm, it converges, and it tells the truth. It knows the processes, the
-// faults and the orders, and nothing of the rules. Excuse.swift lists all that it accepts beyond the promises.
+// The judge of the world. It checks three promises: no harm, it converges, and it tells the truth. It knows the
+// processes, the faults and the orders, and nothing of the rules. Excuse.swift lists all that it accepts beyond the
+// promises.
 
 import Base
 import ClusterState
@@ -87,12 +88,12 @@ struct Client {
     }
 
     mutating func started(_ engine: World.Engine, in world: World) {
-        guard isOfFallback(engine), !isRecent(failedAt, world), !isRecent(lackedNodesAt, world)
-        else { return }
+        guard isOfFallback(engine), !isRecent(failedAt, world), !isRecent(lackedNodesAt, world) else { return }
         complain("a fallback loads, although the wanted profile has its nodes")
     }
 
-    /// A healthy load may end only for an order, for another profile, for a role without nodes, or with its transfer store.
+    /// A healthy load may end only for an order, for another profile, for a role without nodes, or with its transfer
+    /// store.
     mutating func stopped(_ id: InstanceID, in world: World) {
         let lacksNodes =
             !world.absences.isEmpty || !drained.isEmpty || !world.unkillable.isEmpty
@@ -140,9 +141,7 @@ struct Client {
             || workers(in: world).joined().contains { $0.group.role == .mixed && world.works($0) }
         guard world.isRepaired, let wanted else { return }
         let (healthy, hasStorage) = (healthyNodes(in: world), world.now >= world.storageReturns)
-        couldServe =
-            hasStorage && wanted.profiles.contains { $0.leastNodes <= healthy }
-            && !world.excuses(.agentIsAway)
+        couldServe = hasStorage && wanted.profiles.contains { $0.leastNodes <= healthy } && !world.excuses(.agentIsAway)
         if !hasStorage || !world.defects.isEmpty { failedAt = world.now }
         if healthy < wanted.profile.leastNodes { lackedNodesAt = world.now }
 
@@ -154,14 +153,10 @@ struct Client {
             complain("the cluster has interrupted the service, and no order allows that")
         }
         if needlessHarm > allowedHarm(in: world) {
-            complain(
-                "healthy nodes suffice, and the client had no answer for \(Int(needlessHarm.inSeconds)) s"
-            )
+            complain("healthy nodes suffice, and the client had no answer for \(Int(needlessHarm.inSeconds)) s")
         }
         if world.excuses(.orderLacksConsent) { heldAt = world.now }
-        guard
-            world.now >= max(lastChange, heldAt, world.storageReturns) + convergenceTime(in: world)
-        else {
+        guard world.now >= max(lastChange, heldAt, world.storageReturns) + convergenceTime(in: world) else {
             return
         }
         if let lack = lack(of: wanted, in: world) {
@@ -175,8 +170,8 @@ struct Client {
 
     // MARK: - No harm
 
-    /// The repair may need two loads, because one may be under way in vain. The return from a fallback costs one more. A bad
-    /// change costs two, and its rollback one.
+    /// The repair may need two loads, because one may be under way in vain. The return from a fallback costs one more.
+    /// A bad change costs two, and its rollback one.
     private func allowedHarm(in world: World) -> Duration {
         let attempt = world.load * 1.25 + .seconds(120)
         let hasFallback = wanted?.fallbacks.isEmpty == false
@@ -188,19 +183,12 @@ struct Client {
         return allowed + search + (hasFallback ? (world.now - lastChange) / 10 : .zero)
     }
 
-    private mutating func judge(
-        _ pairs: [(prefill: InstanceID, decode: InstanceID)], _ world: World
-    ) {
+    private mutating func judge(_ pairs: [(prefill: InstanceID, decode: InstanceID)], _ world: World) {
         for (prefill, decode) in pairs {
-            if world.engines[prefill]?.deployment.modelPath
-                != world.engines[decode]?.deployment.modelPath
-            {
-                complain(
-                    "a router pairs \(prefill.group) and \(decode.group), which have different weights"
-                )
+            if world.engines[prefill]?.deployment.modelPath != world.engines[decode]?.deployment.modelPath {
+                complain("a router pairs \(prefill.group) and \(decode.group), which have different weights")
             }
-            if world.memfabric == "1.3.0", world.engines[prefill]?.met.values.reduce(0, +) ?? 0 > 64
-            {
+            if world.memfabric == "1.3.0", world.engines[prefill]?.met.values.reduce(0, +) ?? 0 > 64 {
                 complain("\(prefill.group) meets more decode ranks than MemFabric can")
             }
         }
@@ -219,8 +207,7 @@ struct Client {
                     $0.group.role == bad.group.role && $0.group != bad.group && isGood($0)
                 }
         }
-        harmfulSince = Dictionary(
-            uniqueKeysWithValues: harmful.map { ($0, harmfulSince[$0] ?? world.now) })
+        harmfulSince = Dictionary(uniqueKeysWithValues: harmful.map { ($0, harmfulSince[$0] ?? world.now) })
         for (id, since) in harmfulSince where world.now - max(since, lastChange) > .seconds(40) {
             complain("\(id.group) harms requests beside a healthy group")
         }
@@ -243,32 +230,26 @@ struct Client {
 
     /// A fallback may wait for ten loads, and eight times as long after failed returns. Then each group may load twice.
     func convergenceTime(in world: World) -> Duration {
-        let waits =
-            wanted?.fallbacks.isEmpty == false ? (failedAt == nil && world.faults < 2 ? 10 : 80) : 0
+        let waits = wanted?.fallbacks.isEmpty == false ? (failedAt == nil && world.faults < 2 ? 10 : 80) : 0
         return (world.load + .seconds(60)) * (waits + 12) + .seconds(4000)
     }
 
     /// What keeps the cluster from being whole.
     private func lack(of wanted: Deployment, in world: World) -> String? {
         let healthy = healthyNodes(in: world)
-        guard healthy >= wanted.profile.leastNodes,
-            !world.excuses(.defectIsHidden, .agentIsAway)
-        else { return nil }
+        guard healthy >= wanted.profile.leastNodes, !world.excuses(.defectIsHidden, .agentIsAway) else { return nil }
         guard isServed else { return "the client has no answer" }
-        for (id, engine) in world.engines.sorted(by: { $0.key < $1.key }) where engine.role.isEngine
-        {
+        for (id, engine) in world.engines.sorted(by: { $0.key < $1.key }) where engine.role.isEngine {
             guard wanted.runsTheSame(engine.assignment), world.works(id) else {
                 return "\(id.group) does not serve the wanted deployment"
             }
-            let isOrderedAway =
-                restarted.contains(id) || !drained.isDisjoint(with: engine.assignment.nodes)
+            let isOrderedAway = restarted.contains(id) || !drained.isDisjoint(with: engine.assignment.nodes)
             if isOrderedAway, !world.excuses(.faultHitChange) {
                 return "the order for \(id.group) has not ended"
             }
         }
         let roles = wanted.profile.roles
-        let free =
-            healthy - roles.map { $0.nodes * servingGroups(of: $0.role, in: world) }.reduce(0, +)
+        let free = healthy - roles.map { $0.nodes * servingGroups(of: $0.role, in: world) }.reduce(0, +)
         if let role = roles.first(where: {
             servingGroups(of: $0.role, in: world) < $0.groups && $0.nodes <= free
         }) {

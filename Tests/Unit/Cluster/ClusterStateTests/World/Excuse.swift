@@ -14,7 +14,8 @@ enum Excuse {
     case fallbackEnds
     /// An order waits for the consent to an interruption, or for a node that does not exist.
     case orderLacksConsent
-    /// A fault has hit a change before it was good. Nobody can tell that from a bad change, so the order may be taken back.
+    /// A fault has hit a change before it was good. Nobody can tell that from a bad change, so the order may be taken
+    /// back.
     case faultHitChange
     /// A defect shows only by failures. Each attempt to find it costs a load, also after each return from a fallback.
     case defectIsHidden
@@ -30,8 +31,7 @@ enum Excuse {
                 time.map { (.zero...delay + World.routerDelay).contains(world.now - $0) } ?? false
             }
             return world.engines.values.contains {
-                isNew($0.death?.time, Leader.noticeTime)
-                    || isNew($0.hang?.lowerBound, Leader.findingTime)
+                isNew($0.death?.time, Leader.noticeTime) || isNew($0.hang?.lowerBound, Leader.findingTime)
             } || world.absences.values.contains { isNew($0.time.lowerBound, Leader.noticeTime * 2) }
         case .interruptionIsAccepted: return world.client.acceptsInterruption
         case .fallbackEnds: return world.engines.values.contains(where: world.client.isOfFallback)

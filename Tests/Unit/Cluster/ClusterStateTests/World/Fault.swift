@@ -34,8 +34,7 @@ struct Layout: Sendable, CustomStringConvertible {
     /// A world in which all groups serve.
     func world(load: Duration = .seconds(360)) throws -> World {
         func profile(_ shape: String) throws -> Profile {
-            try ProfileCatalog.profile(named: Self.profiles[shape] ?? shape).scaled(to: [.router: 2]
-            )
+            try ProfileCatalog.profile(named: Self.profiles[shape] ?? shape).scaled(to: [.router: 2])
         }
         var deployment = Deployment(profile: try profile(shape), modelPath: "/old", engine: .sglang)
         deployment.fallbacks = hasFallback ? [try profile("mixed")] : []
@@ -60,9 +59,7 @@ enum Change: String, CaseIterable, Sendable {
             let engines = world.state.plan?.groups.filter(\.role.isEngine),
             let first = engines.first, let last = engines.last
         else { return nil }
-        let (mark, lastRole) = (
-            NamedValue("CHANGED", "\(Int(world.now.inSeconds))"), new.profile.roles.count - 1
-        )
+        let (mark, lastRole) = (NamedValue("CHANGED", "\(Int(world.now.inSeconds))"), new.profile.roles.count - 1)
         func change(_ role: Int) {
             new.profile.roles[role].environment =
                 new.profile.roles[role].environment.filter { $0.name != mark.name } + [mark]
@@ -96,8 +93,7 @@ enum Fault: Hashable, Sendable {
     case kill(NodeID), killRouter(NodeID), hang(NodeID)
     case lose(NodeID, for: Duration)
     /// These end no process, and pass by themselves.
-    case unplug(NodeID, for: Duration), stall(NodeID, for: Duration), stopAgent(
-        NodeID, for: Duration)
+    case unplug(NodeID, for: Duration), stall(NodeID, for: Duration), stopAgent(NodeID, for: Duration)
     /// The engine on that node ends, and the node has the defect from then on.
     case defect(NodeID, World.Defect)
 
@@ -169,8 +165,7 @@ extension World {
 
     private mutating func takeAway(_ node: NodeID, _ kind: Absence.Kind, for time: Duration) {
         guard absences[node] == nil || kind == .poweredOff else { return }
-        absences[node] = Absence(
-            kind: kind, time: (absences[node]?.time.lowerBound ?? now)..<now + time)
+        absences[node] = Absence(kind: kind, time: (absences[node]?.time.lowerBound ?? now)..<now + time)
         if time < .forever { later(time) { $0.mend(node, keepingDefect: true) } }
     }
 

@@ -38,8 +38,7 @@ struct Leader {
         for (node, absence) in world.absences {
             let noticedAt = max(absence.time.lowerBound + Self.noticeTime, since)
             guard noticedAt <= world.now else { continue }
-            seen.absences[node] = Absence(
-                for: world.now - noticedAt, hostAnswers: absence.kind == .agentDown)
+            seen.absences[node] = Absence(for: world.now - noticedAt, hostAnswers: absence.kind == .agentDown)
         }
         let views = world.state.running.map { ($0, view(of: $0, world, seen)) }
         tester.test(views, in: world)
@@ -82,8 +81,7 @@ struct Leader {
                 absentSince: absence.map { .zero + (world.now - $0.duration) },
                 hostAnsweredAt: absence?.hostAnswers == true ? world.instant : nil,
                 hasReported: absence == nil,
-                report: absence == nil
-                    ? report(of: instance.shard(NodeRank(rank)), on: node, world) : nil)
+                report: absence == nil ? report(of: instance.shard(NodeRank(rank)), on: node, world) : nil)
         }
         var view = world.state.view(of: instance, ranks: ranks)
         view.isPartnerSilent = world.state.isPartnerSilent(of: instance, seen.absences)
@@ -92,15 +90,13 @@ struct Leader {
 
     private func report(of shard: ShardID, on node: NodeID, _ world: World) -> ShardReport? {
         guard let engine = world.engines[shard.id] else { return nil }
-        var report = ShardReport(
-            shard: shard, state: .loading, processID: 1, since: world.stamp.time)
+        var report = ShardReport(shard: shard, state: .loading, processID: 1, since: world.stamp.time)
         report.work = Int(world.now.components.seconds)
         let death = engine.death.flatMap { world.now >= $0.time + Self.noticeTime ? $0 : nil }
         if let death, death.node ?? node == node {
             report.state = .exited
             report.reason = .exited(engine.hasLostPower ? .unknown : .code(1))
-        } else if shard.rank == .master, engine.loadedAt <= world.now,
-            engine.loadedAt < engine.death?.time ?? .forever
+        } else if shard.rank == .master, engine.loadedAt <= world.now, engine.loadedAt < engine.death?.time ?? .forever
         {
             report.state = .ready
             let isCut = engine.assignment.nodes.contains { world.absences[$0]?.kind == .unplugged }
@@ -113,9 +109,7 @@ struct Leader {
         return report
     }
 
-    private mutating func facts(of instance: Instance, _ ranks: GroupView, _ world: World)
-        -> InstanceFacts
-    {
+    private mutating func facts(of instance: Instance, _ ranks: GroupView, _ world: World) -> InstanceFacts {
         var (view, facts) = (ranks, InstanceFacts())
         view.health = tester.analysis[instance.shard(.master)]
         var machine = machines[instance.id] ?? GroupMachine(policy: SupervisionPolicy())
@@ -151,33 +145,25 @@ struct Leader {
         let defective = world.nodes.firstIndex {
             instance.has($0.node) && world.defects[$0.node] != nil
         }
-        let line =
-            "error " + String(repeating: "x", count: death.node == nil ? 1 : (defective ?? -1) + 3)
+        let line = "error " + String(repeating: "x", count: death.node == nil ? 1 : (defective ?? -1) + 3)
         let findings = instance.nodes.enumerated().filter { death.node ?? $1 == $1 }.map {
             RankFinding(
-                rank: NodeRank($0), node: $1,
-                finding: LogFinding(kind: kind, line: line, time: time), time: time)
+                rank: NodeRank($0), node: $1, finding: LogFinding(kind: kind, line: line, time: time), time: time)
         }
-        return EndCause(
-            cause.reason, diagnosis: Diagnoser.diagnose(findings, nodes: instance.nodes))
+        return EndCause(cause.reason, diagnosis: Diagnoser.diagnose(findings, nodes: instance.nodes))
     }
 
     /// The shards of ended instances that still exist.
     private func remains(_ world: World, _ seen: Observations) -> [Leftover] {
-        let stopping = world.engines.filter { $0.value.goneAt != nil }.sorted { $0.key < $1.key }
-            .map { id, engine in
-                Leftover(
-                    ShardID(group: id.group, generation: id.generation, rank: .master),
-                    on: engine.assignment.nodes[0])
-            }
+        let stopping = world.engines.filter { $0.value.goneAt != nil }.sorted { $0.key < $1.key }.map { id, engine in
+            Leftover(ShardID(group: id.group, generation: id.generation, rank: .master), on: engine.assignment.nodes[0])
+        }
         return stopping + world.unkillable.filter { seen.absences[$0.node] == nil }
     }
 
     // MARK: - Launches
 
-    private mutating func facts(of name: GroupName, _ remains: [Leftover], _ world: World)
-        -> GroupFacts
-    {
+    private mutating func facts(of name: GroupName, _ remains: [Leftover], _ world: World) -> GroupFacts {
         let (state, record) = (world.state, world.state.record(of: name))
         var facts = GroupFacts()
         facts.leftovers = remains.filter {
@@ -190,9 +176,7 @@ struct Leader {
             facts.goneFor = age(of: "gone \(name) \(record.generation)", world)
         }
         guard let planned, planned.role.isEngine else { return facts }
-        let isExamined =
-            !record.hasCurrent || !state.newcomers(to: planned).isEmpty
-            || state.isSuccessor(planned)
+        let isExamined = !record.hasCurrent || !state.newcomers(to: planned).isEmpty || state.isSuccessor(planned)
         facts.gate = isExamined ? .examined(examine(planned, world)) : .pending
         return facts
     }
@@ -201,26 +185,20 @@ struct Leader {
         var found = Gate.Examination()
         found.transfer = Version(world.memfabric).map(TransferRule.init)
         for node in group.nodes where world.defects[node] == .badDie {
-            found.obstacles.append(
-                GateFinding(.blocks, .dies, node: node, evidence: "a die is bad"))
-            found.blamedFor[node] = age(
-                of: "blamed \(world.state.revision) \(group.name) \(node)", world)
+            found.obstacles.append(GateFinding(.blocks, .dies, node: node, evidence: "a die is bad"))
+            found.blamedFor[node] = age(of: "blamed \(world.state.revision) \(group.name) \(node)", world)
         }
         for node in group.nodes where world.state.deployment?.modelPath == World.missingPath {
-            found.obstacles.append(
-                GateFinding(.blocks, .weights, node: node, evidence: "no weights"))
+            found.obstacles.append(GateFinding(.blocks, .weights, node: node, evidence: "no weights"))
             if group.nodes == [node] {
-                found.blamedFor[node] = age(
-                    of: "blamed \(world.state.revision) \(group.name) \(node)", world)
+                found.blamedFor[node] = age(of: "blamed \(world.state.revision) \(group.name) \(node)", world)
             }
         }
         if Set(group.nodes.map { world.defects[$0] == .otherDriver }).count > 1 {
-            found.obstacles.append(
-                GateFinding(.blocks, .versions, node: nil, evidence: "the drivers differ"))
+            found.obstacles.append(GateFinding(.blocks, .versions, node: nil, evidence: "the drivers differ"))
         }
         for node in group.nodes where !found.obstacles.isEmpty {
-            found.blockedFor[node] = age(
-                of: "blocked \(world.state.revision) \(group.name) \(node)", world)
+            found.blockedFor[node] = age(of: "blocked \(world.state.revision) \(group.name) \(node)", world)
             isExamining = true
         }
         return found

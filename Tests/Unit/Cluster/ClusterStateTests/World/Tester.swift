@@ -20,8 +20,7 @@ struct Tester {
     mutating func test(_ instances: [(Instance, GroupView)], in world: World) {
         let (state, now) = (world.state, world.instant)
         let tested = instances.filter { instance, view in
-            instance.role.isEngine && instance.hasServed && instance.stage != .withdrawn
-                && !view.isBroken(at: now)
+            instance.role.isEngine && instance.hasServed && instance.stage != .withdrawn && !view.isBroken(at: now)
         }.map(\.0)
         canary.watch(
             tested.map(state.canaryEngine),
@@ -29,12 +28,10 @@ struct Tester {
                 let pair = [prefill.id, decode.id].compactMap(state.instance)
                 return state.canPair(pair[0], pair[1])
             }, at: now)
-        let calls =
-            open + canary.calls(every: .seconds(10), at: now).map { ($0, world.now + $0.wait) }
+        let calls = open + canary.calls(every: .seconds(10), at: now).map { ($0, world.now + $0.wait) }
         open = []
         for (call, until) in calls {
-            guard let sender = state.instance(call.route.sender.id),
-                world.absences[sender.nodes[0]] == nil
+            guard let sender = state.instance(call.route.sender.id), world.absences[sender.nodes[0]] == nil
             else { continue }
             let answer = answer(to: call, in: world)
             if answer.generator.reply == nil, world.now < until {
@@ -61,8 +58,7 @@ struct Tester {
         var answer = CanaryAnswer(to: call)
         let route = call.route
         for shard in route.engines {
-            answer[shard].earlier = signs(
-                of: shard.id, at: world.now - CanaryCall.readingGap, in: world)
+            answer[shard].earlier = signs(of: shard.id, at: world.now - CanaryCall.readingGap, in: world)
             answer[shard].signs = signs(of: shard.id, at: world.now, in: world)
         }
         guard route.engines.allSatisfy({ world.answers($0.id) && !world.hangs($0.id) }) else {
@@ -74,9 +70,7 @@ struct Tester {
                 .answered("no such words")
             } else if world.talksNonsense(route.generator.id) {
                 .answered("\(words[0]) and others")
-            } else if let prefill = route.prefill,
-                !world.transfers(from: prefill.id, to: route.generator.id)
-            {
+            } else if let prefill = route.prefill, !world.transfers(from: prefill.id, to: route.generator.id) {
                 .failed("the transfer has failed")
             } else {
                 .answered(words.joined(separator: " "))
@@ -93,8 +87,7 @@ struct Tester {
         let stillSince = world.hangs(id) ? world.engines[id]?.hang?.lowerBound : nil
         let steps = Int(min(time, stillSince ?? time).components.seconds)
         let work = EngineSigns.Work(
-            steps: steps, units: steps,
-            microseconds: steps * (world.has(.slow, id) ? 300_000 : 30_000))
+            steps: steps, units: steps, microseconds: steps * (world.has(.slow, id) ? 300_000 : 30_000))
         var rank = EngineSigns.Rank()
         rank.timestamp = steps
         rank.held = 1

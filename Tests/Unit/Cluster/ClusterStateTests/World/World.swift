@@ -1,5 +1,5 @@
-// A cluster without Raft and SWIM, for the tests of `reconcile`. It has the default timings and loads of real length. Its
-// engines follow the agreed state, as the agents do. Nobody helps it: the only orders are those of the test.
+// A cluster without Raft and SWIM, for the tests of `reconcile`. It has the default timings and loads of real length.
+// Its engines follow the agreed state, as the agents do. Nobody helps it: the only orders are those of the test.
 
 import Base
 import ClusterState
@@ -36,7 +36,8 @@ struct World {
         let time: Range<Duration>
     }
 
-    /// What an engine was started with. It is a class, because copies of these large values would take most of the time.
+    /// What an engine was started with. It is a class, because copies of these large values would take most of the
+    /// time.
     final class Launch: Sendable {
         let assignment: Assignment
         let deployment: Deployment
@@ -51,8 +52,7 @@ struct World {
             nodes = assignment.nodes
             role = assignment.role
             roles = deployment.profile.roles.map(\.role)
-            talksNonsense =
-                deployment.profile.role(role)?.environment.contains(nonsenseVariable) ?? false
+            talksNonsense = deployment.profile.role(role)?.environment.contains(nonsenseVariable) ?? false
         }
     }
 
@@ -142,9 +142,7 @@ struct World {
     mutating func note(_ text: String) { history.append("\(Int(now.inSeconds)) s  \(text)") }
 
     mutating func later(_ delay: Duration, _ action: @escaping @Sendable (inout World) -> Void) {
-        agenda.insert(
-            (now + delay, action),
-            at: agenda.firstIndex { $0.time > now + delay } ?? agenda.endIndex)
+        agenda.insert((now + delay, action), at: agenda.firstIndex { $0.time > now + delay } ?? agenda.endIndex)
     }
 
     mutating func give(_ order: Order) {
@@ -181,8 +179,7 @@ struct World {
         }
         for absence in absences.values { times.append(absence.time.lowerBound + Leader.noticeTime) }
         if leader.isExamining {
-            times.append(
-                now + min(max(.seconds(30), (now - client.lastChange) / 16), .seconds(290)))
+            times.append(now + min(max(.seconds(30), (now - client.lastChange) / 16), .seconds(290)))
         }
         times += state.taints.map { $0.until.map { now + ($0 - stamp.time) } }
         times.append(now + .seconds(86_400))
@@ -223,9 +220,7 @@ struct World {
     private mutating func commit(_ next: ReplicatedState) {
         for event in next.events(since: state) {
             note("\(event.kind) \(event.group?.name ?? ""): \(event.text)")
-            if case .undone(_, let good, _, _) = event.content,
-                let restored = state.deployment(ofRevision: good)
-            {
+            if case .undone(_, let good, _, _) = event.content, let restored = state.deployment(ofRevision: good) {
                 client.heardRollback(to: restored, in: self)
             }
         }
@@ -250,9 +245,7 @@ struct World {
         for (rank, node) in (engines[id]?.nodes ?? []).enumerated()
         where defects[node] == .hungDriver && id.group.role != .router {
             unkillable.append(
-                Leftover(
-                    ShardID(group: id.group, generation: id.generation, rank: NodeRank(rank)),
-                    on: node))
+                Leftover(ShardID(group: id.group, generation: id.generation, rank: NodeRank(rank)), on: node))
         }
         let drains = state.instance(id)?.isDraining ?? false && answers(id)
         if drains, !(state.instance(id)?.retirement?.strategy.isAtOnce ?? false),
@@ -267,29 +260,22 @@ struct World {
     private mutating func start(_ instance: Instance) {
         guard let deployment = state.deployment(ofRevision: instance.revision) else { return }
         // Loads differ a little, so that groups do not always serve in the order of their names.
-        let spread = Duration.seconds(
-            ("\(instance.id.group)\(instance.generation)".utf8.fnv1a % 7) * 5)
+        let spread = Duration.seconds(("\(instance.id.group)\(instance.generation)".utf8.fnv1a % 7) * 5)
         let away = instance.nodes.compactMap { absences[$0]?.time.upperBound }.max()
         let loadedAt = (away ?? now) + (instance.role.isEngine ? load + spread : .seconds(3))
-        var engine = Engine(
-            launch: Launch(instance.assignment, deployment), loadedAt: loadedAt)
+        var engine = Engine(launch: Launch(instance.assignment, deployment), loadedAt: loadedAt)
         if instance.role.isEngine {
             loads += 1
             engine.death = fate(of: engine)
             let owner = instance.assignment.storeOwner
-            engine.store =
-                owner == instance.name
-                ? instance.id : engines.keys.filter { $0.group == owner }.max()
+            engine.store = owner == instance.name ? instance.id : engines.keys.filter { $0.group == owner }.max()
             // An agent waits for the end of an engine that it has stopped, but not for one that should run.
             for (id, other) in engines where other.role.isEngine && isAlive(id) {
                 guard other.nodes.contains(where: instance.has) else { continue }
-                client.complain(
-                    "\(instance.name) starts on a node of \(id.group), which still runs")
+                client.complain("\(instance.name) starts on a node of \(id.group), which still runs")
             }
         }
-        if instance.role == .router,
-            deployment.profile.router?.arguments.contains(Self.badArgument) ?? false
-        {
+        if instance.role == .router, deployment.profile.router?.arguments.contains(Self.badArgument) ?? false {
             engine.death = (now + .seconds(1), nil)
         }
         client.started(engine, in: self)
@@ -351,8 +337,7 @@ struct World {
     }
 
     func has(_ defect: Defect, _ id: InstanceID) -> Bool {
-        !defects.isEmpty && id.group.role != .router
-            && engines[id]?.nodes.contains { defects[$0] == defect } ?? false
+        !defects.isEmpty && id.group.role != .router && engines[id]?.nodes.contains { defects[$0] == defect } ?? false
     }
 
     /// Whether an engine does its part of a request right.
@@ -364,8 +349,7 @@ struct World {
 
     /// The behaviour of MemFabric is written here again, so that a wrong entry in memfabric.yaml is found.
     func transfers(from prefill: InstanceID, to decode: InstanceID) -> Bool {
-        guard let sender = engines[prefill], let receiver = engines[decode],
-            works(prefill), works(decode)
+        guard let sender = engines[prefill], let receiver = engines[decode], works(prefill), works(decode)
         else { return false }
         switch memfabric {
         case "1.0.8":
