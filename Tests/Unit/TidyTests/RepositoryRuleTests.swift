@@ -5,7 +5,8 @@ import Testing
 @Suite struct RepositoryRuleTests {
     @Test func `the top directory contains only expected files`() {
         let allowed: Set<String> = [
-            ".build", ".ci", ".git", ".gitignore", ".swift-format", ".swiftpm", "Deploy", "LICENSE",
+            ".build", ".ci", ".git", ".git-blame-ignore-revs", ".gitignore", ".swift-format", ".swiftpm", "Deploy",
+            "LICENSE",
             "Package.resolved", "Package.swift", "Protocols", "README.md", "Sources", "Tests",
         ]
         let surplus = SourceTree.names(in: ".").filter { !allowed.contains($0) }
