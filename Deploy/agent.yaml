@@ -1,15 +1,11 @@
 # The configuration of glm-agent. `glm-agent apply FILE` makes the cluster what the file says, and gives each node a
 # copy at /etc/glm-agent/agent.yaml. A line that is commented out shows a default or an example. Relative paths start at
-# this file. The settings profile, profile_file, groups, overrides, model_path, engine, endpoint, api_key_file,
-# fallback, fallback_return, random_weights, launch_gate, preflight and timing are the deployment.
-# The copy on a node only seeds the first one, and limits later ones.
+# this file.
+
+# PART 1. THE SETTINGS THAT MOST CLUSTERS NEED
 
 # The name of the cluster. An agent rejects agents of other clusters.
 cluster: glm
-
-# Tells this cluster from others with the same name. `init` writes it. Commands refuse a node that has another ID.
-# This setting needs version 2.1.0 on all nodes.
-# cluster_id: c-5f0c2a9be1d4
 
 # All nodes, in the order in which the cluster uses them: prefill nodes first. An entry is an address, or a
 # name with an address. Status and logs show the name. Host names are not allowed, because the engines need
@@ -23,15 +19,6 @@ nodes:
   - {name: node-3, address: 10.0.0.3}
   - {name: node-4, address: 10.0.0.4}
 
-# A node that comes later needs this line, so that it does not form a new cluster. `apply` writes it.
-# join: true
-
-# The name of this node. The default is the node whose address this host has.
-# node: node-1
-
-# The network interface for HCCL and Gloo. The default is the interface with the address of the node.
-# interface: eth0
-
 # A file with at least 32 bytes that only the nodes of the cluster know. Its mode must be 0600. `apply` creates it.
 # Without ssh, create it once with (umask 077; openssl rand -hex 32 > secret), and copy it to every node. A node needs
 # it to join. A node that joins later can have a token of `glm-agent members join-token` in this file instead. The agent
@@ -43,9 +30,17 @@ secret_file: secret
 profile: glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms
 # profile_file: my-profile.yaml
 
-# The number of groups of each role, if it differs from the profile. Each router runs on another node. A mixed
-# profile has no router unless you ask for one. A change of a number starts or ends only the difference.
-# groups: {prefill: 3, decode: 1, router: 2}
+# The directory of the weights, the same on every node.
+model_path: /data/glm-5.1-w4a8
+
+# The program that serves: sglang, or rehearsal, the built-in engine that needs no NPU, or your own command.
+# Your command gets the published command as its arguments, and the published environment.
+# With an image, SGLang runs in containers of docker, podman or nerdctl. The image must be on every node. The
+# list docker_options replaces the published devices, mounts and settings. The list mounts adds paths of the host.
+# engine: sglang
+# engine: {command: [/usr/local/bin/start-engine, --verbose]}
+# engine: {image: "ascend/sglang:cann9.0.0-a3-v0.5.16"}
+# engine: {image: my-sglang, docker_options: [--privileged, --ipc=host], mounts: [/root/.cache]}
 
 # The one address that clients use. It is a free IPv4 address in the network of the nodes, and it moves to a node
 # with a ready router. Where no address can move, write balancer or balancer:PORT, and run `glm-agent haproxy`. With
@@ -61,25 +56,17 @@ profile: glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms
 # profile.
 # fallback: [glm-5.1-w4a8-16p-in3k5-out1k5-50ms]
 
+# PART 2. ALL OTHER SETTINGS
+
+# Most clusters keep the defaults of this part.
+
+# The number of groups of each role, if it differs from the profile. Each router runs on another node. A mixed
+# profile has no router unless you ask for one. A change of a number starts or ends only the difference.
+# groups: {prefill: 3, decode: 1, router: 2}
+
 # Who ends a fallback when the nodes work again. With auto, the cluster returns to the wanted deployment by itself.
 # With manual, the fallback runs until you apply that deployment. This setting needs version 2.1.0 on all nodes.
 # fallback_return: auto
-
-# The directory of the weights, the same on every node.
-model_path: /data/glm-5.1-w4a8
-
-# Set this for a trial with random weights. Such a model knows no answer to the test requests, so its first answers
-# count as right. This setting needs version 2.1.0 on all nodes.
-# random_weights: false
-
-# The program that serves: sglang, or rehearsal, the built-in engine that needs no NPU, or your own command.
-# Your command gets the published command as its arguments, and the published environment.
-# With an image, SGLang runs in containers of docker, podman or nerdctl. The image must be on every node. The
-# list docker_options replaces the published devices, mounts and settings. The list mounts adds paths of the host.
-# engine: sglang
-# engine: {command: [/usr/local/bin/start-engine, --verbose]}
-# engine: {image: "ascend/sglang:cann9.0.0-a3-v0.5.16"}
-# engine: {image: my-sglang, docker_options: [--privileged, --ipc=host], mounts: [/root/.cache]}
 
 # Changes of the profile for this cluster, in the format of a profile: the environment, arguments and ports,
 # for all roles or for one role. They win wherever the profile sets the value. The value null removes an entry.
@@ -95,6 +82,27 @@ model_path: /data/glm-5.1-w4a8
 #       ports: {http: 9100}
 #   router:
 #     host: 0.0.0.0
+
+# Tells this cluster from others with the same name. `init` writes it. Commands refuse a node that has another ID.
+# This setting needs version 2.1.0 on all nodes.
+# cluster_id: c-5f0c2a9be1d4
+
+# A node that comes later needs this line, so that it does not form a new cluster. `apply` writes it.
+# join: true
+
+# The name of this node. The default is the node whose address this host has.
+# node: node-1
+
+# The network interface for HCCL and Gloo. The default is the interface with the address of the node.
+# interface: eth0
+
+# Set this for a trial with random weights. Such a model knows no answer to the test requests, so its first answers
+# count as right. This setting needs version 2.1.0 on all nodes.
+# random_weights: false
+
+# The settings profile, profile_file, groups, overrides, model_path, engine, endpoint, api_key_file, fallback,
+# fallback_return, random_weights, launch_gate, preflight and timing are the deployment. The copy of this file on a node
+# only seeds the first deployment, and limits later ones.
 
 # What the deployment of the cluster may use on this node. Always allowed is what this file and the published
 # profiles use, other tags of the same image, weights beside model_path, and harmless numbers, choices and switches.

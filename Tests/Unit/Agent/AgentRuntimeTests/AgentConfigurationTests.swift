@@ -417,6 +417,15 @@ import YAML
         }
     }
 
+    @Test func `the settings that most clusters need come before all others`() {
+        let firstPart = ConfigurationReference.parts.prefix { !$0.explanation.hasPrefix("PART 2.") }
+        let needed = [
+            "cluster", "nodes", "secret_file", "profile", "profile_file", "model_path", "engine", "endpoint",
+            "api_key_file", "fallback",
+        ]
+        #expect(firstPart.flatMap(\.fields) == needed)
+    }
+
     @Test func `the example configuration file is valid`() throws {
         let repository = #filePath.split(separator: "/Tests/").dropLast().joined(separator: "/Tests/")
         let example = try readConfigurationFile("\(repository)/Deploy/agent.yaml")
