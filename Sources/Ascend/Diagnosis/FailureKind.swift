@@ -187,7 +187,6 @@ public struct FailureKind: Hashable, Sendable {
     public static let agentAway = FailureKind.named("agent-away")
     /// The engine passes its health checks, and test requests fail.
     public static let notServing = FailureKind.named("not-serving")
-    public static let bootstrapUnreachable = FailureKind.named("bootstrap-unreachable")
     /// The last line of a traceback that matches no other kind.
     public static let exception = FailureKind.named("exception")
     /// A line that looks like an error and matches no other kind.

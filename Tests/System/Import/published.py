@@ -16,7 +16,6 @@ import sys
 import tempfile
 
 PROGRAM, DIRECTORY = sys.argv[1], pathlib.Path(sys.argv[2])
-ROLES = ["prefill", "decode", None]
 
 
 def run(*words):
