@@ -35,12 +35,16 @@ public struct GroupView: Hashable, Sendable {
 
     /// Whether a rank has failed, or its host is gone.
     public func isBroken(at now: Instant) -> Bool {
-        ranks.contains { $0.hasFailed || $0.absentSince != nil && !$0.hostAnswers(at: now) }
+        ranks.contains { rank in
+            let isHostGone = rank.absentSince != nil && !rank.hostAnswers(at: now)
+            return rank.hasFailed || isHostGone
+        }
     }
 
     /// The rank whose processes are stopped or hang in the kernel.
     public var blockedEvidence: CanaryFinding.Evidence? {
-        ranks.blocked.flatMap { rank in rank.report?.blocked.map { .blocked(rank.place, $0) } }
+        guard let rank = ranks.blocked, let processes = rank.report?.blocked else { return nil }
+        return .blocked(rank.place, processes)
     }
 }
 
@@ -88,7 +92,8 @@ public struct RankView: Hashable, Sendable {
 
     /// Whether the host has not answered recently. Its last answer may be what showed that the agent is gone.
     func isHostSilent(at now: Instant) -> Bool {
-        hostAnsweredAt.map { now - $0 >= Self.hostAnswerLifetime } ?? true
+        guard let hostAnsweredAt else { return true }
+        return now - hostAnsweredAt >= Self.hostAnswerLifetime
     }
 
     /// Whether its process ended without an order.
@@ -156,8 +161,14 @@ public struct GroupDecision: Hashable, Sendable {
     /// Whether the leader must probe the engine, because the agent of rank 0 cannot.
     public var probesMaster = false
 
-    init(_ condition: GroupCondition, _ reason: GroupReason? = nil, probesMaster: Bool = false) {
-        (self.condition, self.reason, self.probesMaster) = (condition, reason, probesMaster)
+    init(_ condition: GroupCondition, _ reason: GroupReason? = nil) {
+        self.condition = condition
+        self.reason = reason
+    }
+
+    init(ending cause: EndCause) {
+        self.init(.stopping, .ending(cause.reason))
+        end = cause
     }
 
     /// The decision as the rules read it. `view` is the one that was decided.

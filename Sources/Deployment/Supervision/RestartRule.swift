@@ -51,22 +51,31 @@ public struct FailureSeries: Codable, Hashable, Sendable {
         let signature: String?
 
         public init(_ cause: EndCause, on nodes: [NodeID], isStart: Bool, at time: WallTime) {
-            (self.nodes, self.isStart, self.time) = (nodes, isStart, time)
+            self.nodes = nodes
+            self.isStart = isStart
+            self.time = time
             isTest = if case .canaryFailed = cause.reason { true } else { false }
             outlook = cause.diagnosis?.outlook ?? .mayHeal
             let causes = cause.possibleNodes(among: nodes, isCrash: !isStart && !isTest)
             faultyNode = causes.count == 1 ? causes[0] : nil
             possibleNodes = causes.count > 1 ? causes : nil
-            // Two loads that stall without a log line count as the same failure.
-            signature = cause.diagnosis.map { $0.isAccident ? nil : $0.signature } ?? String()
+            if let diagnosis = cause.diagnosis {
+                signature = diagnosis.isAccident ? nil : diagnosis.signature
+            } else {
+                // Two loads that stall without a log line count as the same failure.
+                signature = String()
+            }
         }
 
         fileprivate init(among nodes: [NodeID], at time: WallTime) {
             self.nodes = nodes
             self.time = time
             possibleNodes = nodes
-            (isStart, isTest, outlook) = (true, false, .mayHeal)
-            (faultyNode, signature) = (nil, nil)
+            isStart = true
+            isTest = false
+            outlook = .mayHeal
+            faultyNode = nil
+            signature = nil
         }
 
         fileprivate func with(_ cause: EndCause) -> Failure {
@@ -119,7 +128,10 @@ public struct FailureSeries: Codable, Hashable, Sendable {
     public mutating func noteService() { failedStarts = 0 }
 
     /// A generation has served steadily. The failures stay, because a node may crash its engine only now and then.
-    public mutating func settle() { (count, failedStarts) = (0, 0) }
+    public mutating func settle() {
+        count = 0
+        failedStarts = 0
+    }
 
     /// Corrects the newest failure, if it is `old`.
     public mutating func replace(_ old: EndCause, by new: EndCause) {
@@ -130,7 +142,8 @@ public struct FailureSeries: Codable, Hashable, Sendable {
     /// Takes back the newest failure, if it is `old`.
     public mutating func remove(_ old: EndCause) {
         if let last = failures.last, last == last.with(old) { failures.removeLast() }
-        (count, failedStarts) = (max(count - 1, 0), max(failedStarts - 1, 0))
+        count = max(count - 1, 0)
+        failedStarts = max(failedStarts - 1, 0)
     }
 
     /// How many of the last generations have failed their test requests, without steady service between them.
@@ -155,8 +168,10 @@ public struct FailureSeries: Codable, Hashable, Sendable {
             : .budgetUsed(failedStarts: failedStarts)
         guard let last = starts.last else { return byBudget }
         let isRepeated = starts.count(where: last.isSame) > 1
-        guard let node = last.faultyNode, suspects.contains(node), isRepeated || last.outlook == .needsOtherNode else {
-            return isRepeated ? .repeated : last.outlook == .mayHeal ? byBudget : .cannotHeal
+        let mayLieInNode = isRepeated || last.outlook == .needsOtherNode
+        guard mayLieInNode, let node = last.faultyNode, suspects.contains(node) else {
+            if isRepeated { return .repeated }
+            return last.outlook == .mayHeal ? byBudget : .cannotHeal
         }
         if byBudget.givesUp { return byBudget }
         return nodes.contains(node)
@@ -165,5 +180,4 @@ public struct FailureSeries: Codable, Hashable, Sendable {
     }
 
     private var starts: [Failure] { failures.suffix(failedStarts) }
-
 }

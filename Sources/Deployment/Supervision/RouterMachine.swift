@@ -44,7 +44,9 @@ public enum RouterAnswer: Hashable, Sendable {
         public let isHealthy: Bool
 
         public init(identity: String, url: String, isHealthy: Bool = true) {
-            (self.identity, self.url, self.isHealthy) = (identity, url, isHealthy)
+            self.identity = identity
+            self.url = url
+            self.isHealthy = isHealthy
         }
     }
 }
@@ -94,6 +96,8 @@ public struct RouterMachine: Hashable, Sendable {
     static let soon = Duration.seconds(1)
     /// The delay while the router carries out a new request. Requests of clients may be waiting for it.
     static let atOnce = Duration.milliseconds(50)
+    /// How long after a change the delay is `atOnce`.
+    private static let hurryLimit = Duration.seconds(3)
 
     public init(at now: Instant) {
         nextDeadline = now
@@ -107,7 +111,7 @@ public struct RouterMachine: Hashable, Sendable {
         guard serving != self.serving || gone != self.gone else { return }
         self.serving = serving
         self.gone = gone
-        hurriesUntil = now + .seconds(3)
+        hurriesUntil = now + Self.hurryLimit
         // If a request is running, its answer will be compared with the new lists.
         if !isCalling { nextDeadline = now }
     }
@@ -150,9 +154,8 @@ public struct RouterMachine: Hashable, Sendable {
             return remove(fresh, at: now)
         }
         // An addition that the router has accepted cannot be taken back.
-        if incompatible.isDisjoint(with: (listedURLs ?? []) + added.keys),
-            let missing = serving.first(where: { !present.contains($0.url) && added[$0.url] == nil })
-        {
+        let mayAdd = incompatible.isDisjoint(with: (listedURLs ?? []) + added.keys)
+        if mayAdd, let missing = serving.first(where: { !present.contains($0.url) && added[$0.url] == nil }) {
             added[missing.url] = now
             return call(.add(missing))
         }
@@ -160,12 +163,16 @@ public struct RouterMachine: Hashable, Sendable {
         if let due, now - removed[due.url, default: .zero] >= Self.soon {
             return remove(due, at: now)
         }
-        let isAwaited = serving.contains { listedURLs?.contains($0.url) != true }
-        // A router registers the workers of its command line late, so an incompatible one may still appear.
-        let delay = isAwaited || due != nil || !incompatible.isEmpty ? Self.soon : Self.interval
-        let isBusy = (isAwaited || due != nil) && now < hurriesUntil
-        nextDeadline = now + (isBusy ? Self.atOnce : delay)
+        nextDeadline = now + delayOfNextList(awaitsRemoval: !stale.isEmpty, at: now)
         return nil
+    }
+
+    private func delayOfNextList(awaitsRemoval: Bool, at now: Instant) -> Duration {
+        let listed = listedURLs ?? []
+        let awaitsAddition = serving.contains { !listed.contains($0.url) }
+        if awaitsAddition || awaitsRemoval { return now < hurriesUntil ? Self.atOnce : Self.soon }
+        // A router registers the workers of its command line late, so an incompatible one may still appear.
+        return incompatible.isEmpty ? Self.interval : Self.soon
     }
 
     private mutating func remove(_ stale: RouterAnswer.Listed, at now: Instant) -> RouterCall {
@@ -176,6 +183,7 @@ public struct RouterMachine: Hashable, Sendable {
     }
 
     private mutating func call(_ call: RouterCall) -> RouterCall {
+        invariant(!isCalling, "router_call_is_still_open")
         isCalling = true
         nextDeadline = nil
         return call

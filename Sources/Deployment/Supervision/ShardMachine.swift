@@ -160,6 +160,7 @@ public struct ShardMachine: Hashable, Sendable {
         case .adopted(let processID): running(processID, at: now)
         case .lingers(let processIDs): lose(.unkillable(processIDs: processIDs), at: nil)
         case .exited(let status, let endedAt, let logTail):
+            // After a `loss`, the shard has failed before its main process exited.
             let first = loss == nil ? endedAt : [report.endedAt, endedAt].compactMap { $0 }.min()
             gone(.exited, .exited(status, after: loss), at: first, logTail: logTail)
         case .stopped(let status, let endedAt):
@@ -203,6 +204,7 @@ public struct ShardMachine: Hashable, Sendable {
     private mutating func gone(
         _ state: ShardState, _ reason: ShardReason?, at endedAt: EndTime?, logTail: [String] = []
     ) {
+        invariant(state.isOver, "state_is_not_final")
         guard !isGone else { return }
         report.state = state
         report.endedAt = endedAt
@@ -233,7 +235,8 @@ public struct ShardMachine: Hashable, Sendable {
 
     /// A second end counts only if it shortens the grace.
     private mutating func end(into actions: inout [ShardAction]) {
-        guard !isGone, grace.map({ policy.stopGrace < $0 }) ?? true else { return }
+        guard !isGone else { return }
+        if let grace, grace <= policy.stopGrace { return }
         grace = policy.stopGrace
         nextDeadline = nil
         report.reason = nil
@@ -286,29 +289,35 @@ public struct ShardMachine: Hashable, Sendable {
             failing = nil
             // When workers return, the router serves at once. Probe often, so that this is noticed soon.
             nextDeadline = now + policy.readinessInterval
-        case (.loading, _):
-            report.reason = .notServingYet(result)
-            if case .starting = result { warmsUp() }
-            nextDeadline = now + policy.readinessInterval
-            if let since = loadingSince, now - since >= policy.loadLimit {
-                report.reason = .loadsLong(over: policy.loadLimit, result)
-            }
-            if let since = loggedReadyAt, now - since >= policy.unresponsiveAfter {
-                report.state = .unresponsive
-                report.reason = .servesOnlyInLog(for: (now - since).flooredToSeconds, result)
-            }
-        case (.ready, _):
-            let took = now - askedAt
-            failing = Failing(
-                since: failing?.since ?? askedAt, result: result,
-                isConfirmed: failing != nil || took >= policy.unresponsiveAfter)
-            reportFailing(at: now)
-            // Probe again soon, to distinguish a hang from a short problem.
-            nextDeadline = now + policy.readinessInterval
-            if isOverdue(at: now) { becomeUnresponsive(at: now) }
+        case (.loading, _): probeFailedWhileLoading(result, at: now)
+        case (.ready, _): probeFailedWhileReady(result, at: now)
         case (.unresponsive, _): nextDeadline = now + policy.livenessInterval
         case (.waiting, _), (.starting, _), (.stopping, _), (.exited, _), (.stopped, _): break
         }
+    }
+
+    private mutating func probeFailedWhileLoading(_ result: ProbeResult, at now: Instant) {
+        report.reason = .notServingYet(result)
+        if case .starting = result { warmsUp() }
+        nextDeadline = now + policy.readinessInterval
+        if let since = loadingSince, now - since >= policy.loadLimit {
+            report.reason = .loadsLong(over: policy.loadLimit, result)
+        }
+        if let since = loggedReadyAt, now - since >= policy.unresponsiveAfter {
+            report.state = .unresponsive
+            report.reason = .servesOnlyInLog(for: (now - since).flooredToSeconds, result)
+        }
+    }
+
+    private mutating func probeFailedWhileReady(_ result: ProbeResult, at now: Instant) {
+        let took = now - askedAt
+        failing = Failing(
+            since: failing?.since ?? askedAt, result: result,
+            isConfirmed: failing != nil || took >= policy.unresponsiveAfter)
+        reportFailing(at: now)
+        // Probe again soon, to distinguish a hang from a short problem.
+        nextDeadline = now + policy.readinessInterval
+        if isOverdue(at: now) { becomeUnresponsive(at: now) }
     }
 
     /// Called if the engine could not be probed. After a restart, an agent may adopt an engine but not know for a long
@@ -337,7 +346,8 @@ public struct ShardMachine: Hashable, Sendable {
 
     /// Whether the engine has been unresponsive for too long. The time starts with the first failed probe.
     private func isOverdue(at now: Instant) -> Bool {
-        failing.map { $0.isConfirmed && now - $0.since >= policy.unresponsiveAfter } ?? false
+        guard let failing, failing.isConfirmed else { return false }
+        return now - failing.since >= policy.unresponsiveAfter
     }
 
     /// When to update the report while a probe is running, because the limit may pass meanwhile. Nil if no probe has

@@ -10,6 +10,9 @@ public struct Suspicion: Sendable {
 
     /// A node with so many points is a suspect, and gets a taint.
     public static let threshold = 3
+    /// What a failure gives to the only node that may have caused it, and to each of several.
+    private static let pointsAlone = 2
+    private static let pointsAmongSeveral = 1
 
     private let failures: [Failure]
     /// A node without points is missing.
@@ -21,13 +24,12 @@ public struct Suspicion: Sendable {
         for failure in failures {
             let nodes = nodes(of: failure)
             let isProof = failure.isStart && failure.outlook == .needsOtherNode && nodes.first == failure.faultyNode
-            let share = nodes.count > 1 ? 1 : 2
+            let share = nodes.count > 1 ? Self.pointsAmongSeveral : Self.pointsAlone
             for node in nodes { shares[node, default: []].append(isProof ? Self.threshold : share) }
         }
         // A single failure may be chance, and its nodes have the weights in their page cache.
-        points = shares.filter { $0.value.count > 1 || $0.value == [Self.threshold] }.mapValues {
-            $0.reduce(0, +)
-        }
+        let repeatedOrProven = shares.filter { $0.value.count > 1 || $0.value == [Self.threshold] }
+        points = repeatedOrProven.mapValues { $0.reduce(0, +) }
     }
 
     /// Orders the candidates. Failed starts whose logs contradict each other blame no node, but other nodes are worth a
@@ -69,7 +71,9 @@ public struct Suspicion: Sendable {
         let crashes = failures.filter { !$0.isStart && !$0.isTest }
         guard let last = series.failures.last, crashes.contains(last) else { return nil }
         let count = crashes.count { $0.signature == last.signature }
-        return count >= (nodes(of: last).isEmpty ? 2 : 3) ? count : nil
+        // If a node may explain the crashes, one more is needed.
+        let needed = nodes(of: last).isEmpty ? 2 : 3
+        return count >= needed ? count : nil
     }
 }
 
@@ -78,7 +82,8 @@ extension EndCause {
     func possibleNodes(among nodes: [NodeID], isCrash: Bool) -> [NodeID] {
         guard let diagnosis else { return node.map { [$0] } ?? [] }
         let kind = FailureKind.named(diagnosis.kind)
-        if diagnosis.outlook == .needsChange || isCrash && kind.isOfSoftware { return [] }
+        if diagnosis.outlook == .needsChange { return [] }
+        if isCrash, kind.isOfSoftware { return [] }
         if diagnosis.accuser != nil { return [diagnosis.node] }
         // Test requests name only a group. A rank that has waited for another one does not know which.
         let namesNoNode = kind.id == FailureKind.notServing.id || [.witness, .consequence].contains(kind.role)
@@ -94,10 +99,11 @@ extension FailureDiagnosis {
         guard tiedRanks.isEmpty else { return true }
         // All ranks end soon after the first one.
         guard !FailureKind.seenByAgents.contains(kind) else { return false }
-        return otherFindings.contains {
-            $0.kind == kind
-                && (FailureKind.named(kind).role == .cause
-                    || line.filter(\.isLetter).hasPrefix($0.line.filter(\.isLetter)))
+        return otherFindings.contains { other in
+            guard other.kind == kind else { return false }
+            if FailureKind.named(kind).role == .cause { return true }
+            // Only letters are compared, because the numbers in a line differ between ranks.
+            return line.filter(\.isLetter).hasPrefix(other.line.filter(\.isLetter))
         }
     }
 }

@@ -41,7 +41,10 @@ public struct Timing: Hashable, Sendable {
     /// The delay before a launch after failures.
     public var backoff: Backoff {
         get { Backoff(initial: backoffInitial, limit: backoffLimit) }
-        set { (backoffInitial, backoffLimit) = (newValue.initial, newValue.limit) }
+        set {
+            backoffInitial = newValue.initial
+            backoffLimit = newValue.limit
+        }
     }
 
     /// How long a group may be silent before it ends. The end costs a load, so the wait grows with the measured `load`.
@@ -83,8 +86,9 @@ public struct Timing: Hashable, Sendable {
 
     /// Whether all values are in their ranges.
     public var isValid: Bool {
-        Self.durations.allSatisfy { Self.durationRange.contains(self[keyPath: $0.value]) }
-            && canaryInterval.map(Self.canaryRange.contains) != false
-            && Self.budgetRange.contains(restartBudget) && backoffInitial <= backoffLimit
+        let areDurationsValid = Self.durations.allSatisfy { Self.durationRange.contains(self[keyPath: $0.value]) }
+        guard areDurationsValid else { return false }
+        if let canaryInterval, !Self.canaryRange.contains(canaryInterval) { return false }
+        return Self.budgetRange.contains(restartBudget) && backoffInitial <= backoffLimit
     }
 }

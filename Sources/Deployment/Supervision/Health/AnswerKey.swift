@@ -39,7 +39,7 @@ struct AnswerKey: Hashable, Sendable {
     /// The last answer to the first question.
     func sample(of engine: CanaryEngine) -> TestQuestion.Gist? { recent[engine.revision]?[0]?.last }
 
-    /// A trained model gets all questions. For another one, a single stable answer must do.
+    /// Whether right answers are still missing. A trained model needs all, and one with random weights only one.
     func isLearning(_ engine: CanaryEngine, turn: Int) -> Bool {
         guard engine.role.isEngine, turn < Self.learningTurns else { return false }
         let answers = answers(of: engine)
@@ -57,7 +57,9 @@ struct AnswerKey: Hashable, Sendable {
         if !checked.isEmpty, !isLearning(engine, turn: turn) {
             return checked[turn % checked.count]
         }
-        return turn / (engine.hasRandomWeights ? Self.repetitions + 1 : 1) % answers.count
+        // A model with random weights gets each question often enough to repeat its answer.
+        let turnsPerQuestion = engine.hasRandomWeights ? Self.repetitions + 1 : 1
+        return turn / turnsPerQuestion % answers.count
     }
 
     mutating func learn(_ gist: TestQuestion.Gist, question: Int, from engine: CanaryEngine) {

@@ -14,10 +14,19 @@ public struct Canary: Hashable, Sendable {
     /// A request that waits is replaced after the first time if no queue holds anything, and else after the second.
     private static let lostAge = Duration.seconds(60)
     private static let longestAge = Duration.seconds(1800)
-    /// An engine is tested with so many partners. Two show which side of a route is to blame.
-    private static let partners = 2
     /// How long the results and the readings of another route say something about this one.
     private static let siblingMemory = Duration.seconds(40)
+    /// A call counts as lost if its answer is later than its `wait` by this time.
+    private static let callMargin = Duration.seconds(6)
+    /// The service counts as used for this time after the last token for a user.
+    private static let userMemory = Duration.seconds(15)
+    /// The distance between the first slots of two routes, so that they test different DP ranks at a time.
+    private static let slotStride = 7
+    /// The intervals between two tests: of a router, of engines that answer users, and of those if the last test
+    /// waited.
+    private static let intervalsForRouter = 3
+    private static let intervalsWithUsers = 2
+    static let intervalsAfterWait = 6
 
     private(set) var subjects: [ShardID: Subject] = [:]
     private(set) var tests: [CanaryRoute: RouteTest] = [:]
@@ -42,49 +51,22 @@ public struct Canary: Hashable, Sendable {
             subjects[engine.shard] = before[engine.shard] ?? Subject(engine)
             subjects[engine.shard]?.update(to: engine, at: now)
             // The readmission delay of an ejected group begins now, even if it has long passed its tests.
-            guard engine.awaitsTest, before[engine.shard]?.engine.awaitsTest == false else {
-                continue
-            }
+            let isNewlyEjected = engine.awaitsTest && before[engine.shard]?.engine.awaitsTest == false
+            guard isNewlyEjected else { continue }
             for route in tests.keys where route.engines.contains(engine.shard) {
                 tests[route]?.healthySince = nil
             }
         }
-        let routes = Self.routes(among: engines, canPair)
+        let routes = CanaryRoute.all(among: engines, canPair)
         tests = Dictionary(
             uniqueKeysWithValues: routes.enumerated().map { index, route in
-                (route, tests[route] ?? RouteTest(offset: index * 7, at: now))
+                (route, tests[route] ?? RouteTest(offset: index * Self.slotStride, at: now))
             })
         for shard in routes.flatMap(\.engines) { subjects[shard]?.routedAt = now }
         // The requests of an engine that is gone may have blocked the others.
-        if before.keys.contains(where: { subjects[$0] == nil && $0.group.role != .router }) {
-            forgetTimeouts()
-        }
+        let hasLostEngine = before.keys.contains { subjects[$0] == nil && $0.group.role != .router }
+        if hasLostEngine { forgetTimeouts() }
         key.keep(revisions: Set(engines.map(\.revision)))
-    }
-
-    private static func routes(among engines: [CanaryEngine], _ canPair: (ShardID, ShardID) -> Bool) -> [CanaryRoute] {
-        let prefills = engines.filter { $0.role == .prefill }.map(\.shard)
-        let decodes = engines.filter { $0.role == .decode }.map(\.shard)
-        func choose(for index: Int, from others: [ShardID], _ fits: (ShardID) -> Bool) -> [ShardID] {
-            var chosen: [ShardID] = []
-            for step in others.indices where chosen.count < partners {
-                let other = others[(index + step) % others.count]
-                if fits(other) { chosen.append(other) }
-            }
-            return chosen
-        }
-        var routes = engines.filter { [.mixed, .router].contains($0.role) }.map {
-            CanaryRoute($0.shard)
-        }
-        for (index, prefill) in prefills.enumerated() {
-            routes += choose(for: index, from: decodes) { canPair(prefill, $0) }
-                .map { CanaryRoute(prefill: prefill, $0) }
-        }
-        for (index, decode) in decodes.enumerated() {
-            routes += choose(for: index, from: prefills) { canPair($0, decode) }
-                .map { CanaryRoute(prefill: $0, decode) }
-        }
-        return routes.uniqued.sorted()
     }
 
     func sides(of route: CanaryRoute) -> [Subject] { route.engines.compactMap { subjects[$0] } }
@@ -92,7 +74,8 @@ public struct Canary: Hashable, Sendable {
     /// The other routes that share an engine with this one. A router shares all.
     func siblings(of route: CanaryRoute) -> [CanaryRoute] {
         tests.keys.filter { other in
-            other != route && !other.isEntry && (route.isEntry || other.engines.contains(where: route.engines.contains))
+            guard other != route, !other.isEntry else { return false }
+            return route.isEntry || other.engines.contains(where: route.engines.contains)
         }.sorted()
     }
 
@@ -107,7 +90,7 @@ public struct Canary: Hashable, Sendable {
             }
             if let open = test.request {
                 // The call or its answer may be lost.
-                guard now - open.calledAt > open.call.wait + .seconds(6) else { continue }
+                guard now - open.calledAt > open.call.wait + Self.callMargin else { continue }
                 test.request?.calledAt = now
                 calls.append(open.call)
             } else if isDue(route, test, every: interval, at: now) {
@@ -122,7 +105,7 @@ public struct Canary: Hashable, Sendable {
     private func isDue(_ route: CanaryRoute, _ test: RouteTest, every interval: Duration, at now: Instant) -> Bool {
         let engines = sides(of: route).map(\.engine)
         let pause = now - test.resultAt
-        let isInDoubt = test.outcome == .failed || engines.contains { $0.awaitsTest || $0.isStopped || $0.failsProbe }
+        let isInDoubt = test.outcome == .failed || engines.contains(where: \.isInDoubt)
         // A router passes on no DP rank, so its test would advance the round robin of the users.
         if route.isEntry, test.turn > 0, !isInDoubt, hasUsers(at: now) { return false }
         if test.turn == 0 || test.askedSlot != nil { return true }
@@ -130,18 +113,20 @@ public struct Canary: Hashable, Sendable {
             return true
         }
         if isInDoubt { return pause >= min(Self.shortPause, interval) }
-        guard pause >= interval * (route.isEntry ? 3 : 1) else { return false }
-        guard engines.allSatisfy({ $0.answersUsers && $0.failingRanks.isEmpty }) else {
-            return true
-        }
+        guard pause >= interval * (route.isEntry ? Self.intervalsForRouter : 1) else { return false }
+        let areUsersServed = engines.allSatisfy { $0.answersUsers && $0.failingRanks.isEmpty }
+        guard areUsersServed else { return true }
         // The answers of users show the progress, so only the text needs a test. It costs most where it has to wait.
-        return now - test.waitsSince >= interval * (test.wait == nil ? 2 : 6)
+        let intervals = test.wait == nil ? Self.intervalsWithUsers : Self.intervalsAfterWait
+        return now - test.waitsSince >= interval * intervals
     }
 
     private func hasUsers(at now: Instant) -> Bool {
-        subjects.values.contains {
-            $0.progress.hasUsers || $0.hasAnsweredUsers(within: .seconds(15), at: now)
-        } || tests.contains { !$0.key.isEntry && $0.value.outcome == .busy }
+        let showsUsers = subjects.values.contains {
+            $0.progress.hasUsers || $0.hasAnsweredUsers(within: Self.userMemory, at: now)
+        }
+        if showsUsers { return true }
+        return tests.contains { route, test in !route.isEntry && test.outcome == .busy }
     }
 
     // MARK: - Answers
@@ -152,12 +137,7 @@ public struct Canary: Hashable, Sendable {
         let route = answer.call.route
         guard var test = tests[route], let request = test.request, request.call.request == answer.call.request
         else { return nil }
-        for shard in route.engines {
-            if let signs = answer[shard].earlier {
-                subjects[shard]?.progress.read(signs, at: now + (.zero - CanaryCall.readingGap))
-            }
-            if let signs = answer[shard].signs { subjects[shard]?.progress.read(signs, at: now) }
-        }
+        readSigns(of: answer, at: now)
         let before = test
         let isLate = !judgeReplies(answer, &test, at: now, wall: wall)
         if isLate { judgeDelay(answer, &test, at: now, wall: wall) }
@@ -168,18 +148,29 @@ public struct Canary: Hashable, Sendable {
             test.request = nil
         }
         tests[route] = test
-        if before.streak == nil, test.streak != nil {
+        let beginsToFail = before.streak == nil && test.streak != nil
+        if beginsToFail {
+            // Tests of the other routes in the same slot show which side is to blame.
             for other in siblings(of: route) where tests[other]?.streak == nil {
                 tests[other]?.askedSlot = answer.call.slot
             }
         }
-        if test.streak?.blame?.isDirect ?? false { forgetTimeouts() }
-        if test.outcome != before.outcome || test.streak != nil || before.askedSlot != nil {
-            changes += 1
-        }
+        if let streak = test.streak, streak.last.isDirect { forgetTimeouts() }
+        let mayChangeVerdict = test.outcome != before.outcome || test.streak != nil || before.askedSlot != nil
+        if mayChangeVerdict { changes += 1 }
         return test.request?.call
     }
 
+    private mutating func readSigns(of answer: CanaryAnswer, at now: Instant) {
+        for shard in answer.call.route.engines {
+            if let signs = answer[shard].earlier {
+                subjects[shard]?.progress.read(signs, at: now.earlier(by: CanaryCall.readingGap))
+            }
+            if let signs = answer[shard].signs { subjects[shard]?.progress.read(signs, at: now) }
+        }
+    }
+
+    /// How long the open request may last before a new one replaces it.
     private func ageLimit(of test: RouteTest, _ answer: CanaryAnswer) -> Duration {
         guard test.outcome == .busy else { return Self.failedAge }
         let isLost = sides(of: answer.call.route).contains { side in
@@ -212,13 +203,14 @@ public struct Canary: Hashable, Sendable {
             case .failed(let text): fail(text, shard == route.prefill ? .reportsError : nil)
             case .unreachable(let text): fail(text, .unreachable)
             case .refused(let text):
-                fail(text, .reportsError, isRefusal: route.isEntry || answer[shard].isOverloaded != true)
+                // An engine with a full queue is stalled here. Otherwise `overload` would have returned a wait.
+                let isStalled = !route.isEntry && answer[shard].isOverloaded == true
+                fail(text, .reportsError, isRefusal: !isStalled)
             case .answered, nil: continue
             }
             return true
         }
-        guard case .answered(let text) = answer.generator.reply, route.prefill == nil || answer.prefill.reply != nil
-        else { return false }
+        guard case .answered(let text) = answer.generator.reply, !answer.awaitsPrefill else { return false }
         judgeText(text, answer.call, &test, at: now, wall: wall)
         return true
     }
@@ -248,7 +240,9 @@ public struct Canary: Hashable, Sendable {
         guard let engine = subjects[route.generator]?.engine else { return }
         let gist = TestQuestion.gist(of: text)
         let right = key.answers(of: engine)[call.question]
-        if right.isEmpty || [right, TestQuestion.all[call.question].knownAnswer].contains(gist) {
+        let isRight = gist == right || gist == TestQuestion.all[call.question].knownAnswer
+        // Any text passes while `key` has no answer to the question.
+        if isRight || right.isEmpty {
             test.pass(at: now)
             for shard in route.engines { subjects[shard]?.passes += 1 }
             // A router may have chosen engines of another revision.
@@ -256,7 +250,7 @@ public struct Canary: Hashable, Sendable {
             return
         }
         // Prefill computes the first token, and decode the others.
-        let isFirstRight = gist.first?.hasPrefix(right[0]) ?? false
+        let isFirstRight = gist.first?.hasPrefix(right[0]) == true
         let failure = RouteTest.Failure(
             symptom: .wrongText(text.shortened(to: 60), expected: right),
             blame: .init(isFirstRight ? route.generator : route.sender, .computesWrongToken))
@@ -270,30 +264,36 @@ public struct Canary: Hashable, Sendable {
         guard let generator = subjects[route.generator] else { return }
         if route.isEntry {
             if areEnginesIdle(at: now) {
-                return test.fail(.init(symptom: .timeout), at: now, wall: wall)
+                test.fail(.init(symptom: .timeout), at: now, wall: wall)
+            } else {
+                test.keepWaiting(.init(engine: route.generator, delay: .saturated), at: now)
             }
-            return test.keepWaiting(.init(engine: route.generator, delay: .saturated), at: now)
+            return
         }
         test.countSteps(answer)
-        let recently = now + (.zero - Self.siblingMemory)
-        let others = subjects.values.filter {
-            $0.engine.role == .prefill && $0.engine.shard != route.prefill
-        }
-        let sides = LateTest(
-            answer: answer, test: test, prefill: route.prefill.flatMap { subjects[$0] },
-            generator: generator,
-            overtaken: overtaken(answer.call, since: max(test.waitsSince, min(test.request?.began ?? now, recently))),
-            otherPrefills: isPrefillDraining ? .advances : activity(of: others, at: now), now: now
-        ).sides
-        if sides.count == 2, sides[0].own != .advances { compare(&test) }
-        let isQueued = answer.generator.signs?[answer.call.rank]?.queued ?? 0 > 0
-        if let holder = sides.holder(isQueuedInDecode: isQueued),
+        let late = lateTest(answer, test, generator: generator, at: now)
+        let sides = late.sides
+        let isPrefillIdle = sides.count == 2 && sides[0].own != .advances
+        if isPrefillIdle { askForComparison(&test) }
+        guard let holder = sides.holder(isQueuedInDecode: late.isQueuedInDecode),
             let wait = wait(for: holder.subject, sides.activity, test, at: now)
-        {
-            return test.keepWaiting(
-                wait, endsErrors: wait.delay == .saturated && generator.engine.failingRanks.isEmpty, at: now)
+        else {
+            test.fail(late.timeout(of: sides), at: now, wall: wall)
+            return
         }
-        test.fail(timeout(of: test, sides, isPair: route.prefill != nil, at: now), at: now, wall: wall)
+        let endsErrors = wait.delay == .saturated && generator.engine.failingRanks.isEmpty
+        test.keepWaiting(wait, endsErrors: endsErrors, at: now)
+    }
+
+    private func lateTest(_ answer: CanaryAnswer, _ test: RouteTest, generator: Subject, at now: Instant) -> LateTest {
+        let prefill = answer.call.route.prefill
+        let otherPrefills = subjects.values.filter { $0.engine.role == .prefill && $0.engine.shard != prefill }
+        // A streak spans several requests. Before the open one, only passes within `siblingMemory` count.
+        let recently = min(test.request?.began ?? now, now.earlier(by: Self.siblingMemory))
+        return LateTest(
+            answer: answer, test: test, prefill: prefill.flatMap { subjects[$0] }, generator: generator,
+            overtaken: overtaken(answer.call, since: max(test.waitsSince, recently)),
+            otherPrefills: isPrefillDraining ? .advances : activity(of: otherPrefills, at: now), now: now)
     }
 
     /// Nil if the test has failed. An unclear wait is a failure when it has outlasted every pass.
@@ -310,31 +310,14 @@ public struct Canary: Hashable, Sendable {
         }
     }
 
-    private func timeout(
-        of test: RouteTest, _ sides: [LateTest.Side], isPair: Bool, at now: Instant
-    ) -> RouteTest.Failure {
-        var failure = RouteTest.Failure(symptom: .timeout, blame: sides.suspect.map { .init($0.shard, $0.evidence) })
-        failure.isProof = sides.contains {
-            $0.activity == .stalled && $0.isConclusive && $0.shard == failure.blame?.engine ?? $0.shard
-        }
-        failure.working = sides.first { $0.own == .advances }?.shard
-        if let subject = sides.suspect?.subject, failure.blame?.isDirect == true {
-            let idle = subject.processesWorkedAt.map { now - $0 }
-            failure.age = min(subject.progress.stillFor, idle ?? subject.progress.stillFor)
-        } else if isPair, sides.count == 1 {
-            failure.blame = .init(sides[0].shard, .otherAnswered)
-        }
-        if sides.activity == .unclear { failure.age = now - (test.quietSince ?? now) }
-        return failure
-    }
-
     /// What the most active of these engines does. Their readings may be as old as their last tests.
     private func activity(of engines: [Subject], at now: Instant) -> Activity {
-        let horizon = now + (.zero - Self.siblingMemory)
+        let horizon = now.earlier(by: Self.siblingMemory)
         if engines.contains(where: { $0.engine.answersUsers || $0.advances(since: horizon) }) {
             return .advances
         }
-        return engines.contains { $0.processesWork(at: now) || $0.progress.isBlind } ? .unclear : .stalled
+        let mayWork = engines.contains { $0.processesWork(at: now) || $0.progress.isBlind }
+        return mayWork ? .unclear : .stalled
     }
 
     /// The engines of a call through which a test of another route has passed that began after `time`.
@@ -342,14 +325,14 @@ public struct Canary: Hashable, Sendable {
         siblings(of: call.route).compactMap { other in
             let passes = tests[other]?.passedAt ?? [:]
             let sharesGenerator = other.generator == call.route.generator
-            guard let began = sharesGenerator ? passes[call.rank] : passes.values.max(), began > time
-            else { return nil }
+            let began = sharesGenerator ? passes[call.rank] : passes.values.max()
+            guard let began, began > time else { return nil }
             return sharesGenerator ? other.generator : other.prefill
         }
     }
 
     /// Prefill is idle. A test of another prefill group on the same DP rank shows whether decode has no room for it.
-    private mutating func compare(_ test: inout RouteTest) {
+    private mutating func askForComparison(_ test: inout RouteTest) {
         guard let request = test.request, !request.isCompared else { return }
         let route = request.call.route
         let other = siblings(of: route).first {
@@ -362,17 +345,17 @@ public struct Canary: Hashable, Sendable {
 
     /// Whether no request must wait in an engine.
     func areEnginesIdle(at now: Instant) -> Bool {
-        !hasUsers(at: now) && tests.allSatisfy { $0.key.isEntry || $0.value.outcome == .passed }
+        if hasUsers(at: now) { return false }
+        return tests.allSatisfy { route, test in route.isEntry || test.outcome == .passed }
     }
 
     /// Forgets the timeouts that the fault of another engine may have caused.
     private mutating func forgetTimeouts() {
         for (route, test) in tests {
-            guard let streak = test.streak, streak.symptom == .timeout || route.isEntry else {
-                continue
-            }
-            let isOwn = streak.blame.map { $0.isDirect || $0.evidence == .neverScheduled } ?? false
-            if !isOwn { tests[route]?.streak = nil }
+            guard let streak = test.streak else { continue }
+            let mayBeConsequence = streak.symptom == .timeout || route.isEntry
+            let isOwnFault = streak.last.isDirect || streak.blame?.evidence == .neverScheduled
+            if mayBeConsequence, !isOwnFault { tests[route]?.streak = nil }
         }
     }
 

@@ -7,6 +7,10 @@ public import Base
 public struct CanaryAnalysis: Sendable {
     /// So many times as slow as its peers, a group does more harm than good.
     private static let slowFactor = 4.0
+    /// A pass of at most so many seconds is never slow, so its peers need not be searched.
+    private static let fastPassSeconds = 0.1
+    /// Keeps a factor from absurd counters within the range of `Int`.
+    private static let largestFactor = 1e6
     /// The time from the first failed request to a finding.
     private static let findingDelay = Duration.seconds(10)
     /// Users count as answered for this time after their last token.
@@ -47,29 +51,40 @@ public struct CanaryAnalysis: Sendable {
         warnings = []
         blamed = blamed.filter { now - $0.value.last < Self.findingDelay * 2 }
         let subjects = canary.subjects.values.sorted { $0.engine.shard < $1.engine.shard }
-        // An engine that has lost its partner may still be busy with their requests.
+        creditUnrouted(subjects, canary, timing, at: now)
+        // A result counts until the next one is overdue.
+        let longestPause = (timing.canaryInterval ?? .zero) * Canary.intervalsAfterWait
+        let memory = longestPause + CanaryCall.longestWait * 2
+        let tests = canary.tests.sorted { $0.key < $1.key }.filter { now - $0.value.resultAt < memory }
+        for (route, test) in tests { credit(route, test) }
+        creditAnswersToUsers(subjects, at: now)
+        compareSpeeds(subjects, at: now, wall: wall)
+        for (route, test) in tests { assignBlame(route, test, canary, at: now) }
+        markUnknownAnswers(subjects, canary)
+        warn(subjects, canary)
+    }
+
+    // MARK: - Signs of health
+
+    /// An engine that has lost its partner may still be busy with their requests.
+    private mutating func creditUnrouted(_ subjects: [Subject], _ canary: Canary, _ timing: Timing, at now: Instant) {
         let routed = Set(canary.tests.keys.flatMap(\.engines))
         for subject in subjects where !routed.contains(subject.engine.shard) {
-            if let last = subject.routedAt, now - last < timing.unresponsiveAfter {
-                health[subject.engine.shard] = .busy
-            }
+            guard let routedAt = subject.routedAt, now - routedAt < timing.unresponsiveAfter else { continue }
+            health[subject.engine.shard] = .busy
         }
-        let memory = (timing.canaryInterval ?? .zero) * 6 + CanaryCall.longestWait * 2
-        let tests = canary.tests.sorted { $0.key < $1.key }.filter {
-            now - $0.value.resultAt < memory
-        }
-        for (route, test) in tests { credit(route, test) }
-        // An engine that refuses the tests may be too busy for its probes.
+    }
+
+    /// An engine that refuses the tests may be too busy for its probes.
+    private mutating func creditAnswersToUsers(_ subjects: [Subject], at now: Instant) {
         for subject in subjects where self[subject.engine.shard] == .unknown {
             if subject.hasAnsweredUsers(within: Self.userMemory, at: now) {
                 health[subject.engine.shard] = .busy
             }
         }
-        compareSpeeds(subjects, at: now, wall: wall)
-        for (route, test) in tests { assignBlame(route, test, canary, at: now) }
-        warn(subjects, canary)
     }
 
+    /// An engine with several passing routes is healthy for the shortest of their times.
     private mutating func credit(_ route: CanaryRoute, _ test: RouteTest) {
         if test.outcome == .busy, let wait = test.wait { delays[wait.engine] = wait.delay }
         for shard in route.engines {
@@ -85,40 +100,44 @@ public struct CanaryAnalysis: Sendable {
     // MARK: - Failing routes
 
     private mutating func assignBlame(_ route: CanaryRoute, _ test: RouteTest, _ canary: Canary, at now: Instant) {
-        guard let streak = test.streak, streak.isConfirmed, var blame = culprit(of: route, streak, canary, at: now)
-        else { return }
-        if blame.engine == streak.last.working, let other = route.engines.first(where: { $0 != blame.engine }) {
-            blame = streak.blame ?? .init(other, .unexplained)
-        }
+        guard let streak = test.streak, streak.isConfirmed else { return }
+        let isRefused = test.outcome == .refused
+        // A router refuses requests while it lacks workers, and its probe tells that.
+        if route.isEntry, isRefused { return }
+        guard let blame = FailingRoute(route: route, streak: streak, canary: canary, now: now).blame else { return }
         guard let subject = canary.subjects[blame.engine] else { return }
         let finding = CanaryFinding(
             route: route.engines.map(\.group), rank: streak.call.rank, streak.symptom,
             blame.evidence, since: streak.lastGood)
         let engine = subject.engine
         let hasPassed = route.isEntry ? subject.hasPassed : engine.isTestable
-        // A router refuses requests while it lacks workers, and its probe tells that.
-        if route.isEntry, test.outcome == .refused { return }
-        guard hasPassed && test.outcome != .refused || engine.awaitsTest else {
-            let answersUsers = canary.subjects[route.generator]?.hasAnsweredUsers(within: Self.userMemory, at: now)
-            if test.outcome == .refused || answersUsers == true {
-                markUnverified(blame.engine, finding.symptom)
-            } else {
-                health[blame.engine] = .neverAnswered(finding)
-            }
-            return
+        // If no test has ever passed, the tests may be what is wrong.
+        let isTestTrusted = hasPassed && !isRefused
+        let answersUsers = canary.subjects[route.generator]?.hasAnsweredUsers(within: Self.userMemory, at: now) == true
+        if isTestTrusted || engine.awaitsTest {
+            markFailing(blame.engine, finding, streak, until: test.resultAt, at: now)
+        } else if isRefused || answersUsers {
+            markUnverified(blame.engine, finding.symptom)
+        } else {
+            health[blame.engine] = .neverAnswered(finding)
         }
+    }
 
-        // The route may have failed for long because of its other side.
-        let since = blamed[blame.engine]?.since ?? now + (.zero - max(streak.last.age, Self.findingDelay))
-        blamed[blame.engine] = (since, now)
-        let duration = test.resultAt - max(streak.since, since)
-        let proven = streak.provenSince.map { test.resultAt - max($0, since) } ?? .zero
-        if case .failing(let other, let time, let otherProven) = self[blame.engine], !other.isSlow,
-            (otherProven, time) >= (proven, duration)
-        {
-            return
+    /// An engine with several failing routes keeps the finding with the longest proof, and then the oldest one.
+    private mutating func markFailing(
+        _ shard: ShardID, _ finding: CanaryFinding, _ streak: RouteTest.FailureStreak, until resultAt: Instant,
+        at now: Instant
+    ) {
+        // The route may have failed for long because of its other side, so only the time since `blamedSince` counts.
+        let blamedSince = blamed[shard]?.since ?? now.earlier(by: max(streak.last.age, Self.findingDelay))
+        blamed[shard] = (since: blamedSince, last: now)
+        let duration = resultAt - max(streak.since, blamedSince)
+        let proven = streak.provenSince.map { resultAt - max($0, blamedSince) } ?? .zero
+        if case .failing(let other, let otherDuration, let otherProven) = self[shard], !other.isSlow {
+            let isOtherStronger = (otherProven, otherDuration) >= (proven, duration)
+            if isOtherStronger { return }
         }
-        health[blame.engine] = .failing(finding, for: duration, provenFor: proven)
+        health[shard] = .failing(finding, for: duration, provenFor: proven)
     }
 
     private mutating func markUnverified(_ shard: ShardID, _ symptom: CanaryFinding.Symptom?) {
@@ -127,89 +146,53 @@ public struct CanaryAnalysis: Sendable {
         unverified[shard] = report
     }
 
-    /// The side of a failing route that is to blame. Nil while other routes may still show it.
-    private func culprit(
-        of route: CanaryRoute, _ streak: RouteTest.FailureStreak, _ canary: Canary, at now: Instant
-    ) -> RouteTest.Blame? {
-        if let blame = streak.blame, blame.isDirect { return blame }
-        let siblings = canary.siblings(of: route).compactMap { other in
-            canary.tests[other].map { (route: other, test: $0) }
-        }
-        let isWaiting = siblings.contains {
-            $0.test.askedSlot != nil && now - streak.since < CanaryCall.longestWait
-        }
-        guard let prefill = route.prefill else {
-            let doEnginesPass = !siblings.isEmpty && siblings.allSatisfy { $0.test.resultAt > streak.since }
-            let isAlone = !route.isEntry || doEnginesPass && canary.areEnginesIdle(at: now)
-            return isAlone ? .init(route.generator, .alone) : nil
-        }
-        let generator = route.generator
-        func others(_ engine: ShardID) -> [RouteTest] {
-            siblings.filter { $0.route.engines.contains(engine) }.map(\.test)
-        }
-        // A fault of one DP rank does not show on the others.
-        let generatorServes = others(generator).contains {
-            $0.streak == nil && $0.passedAt[streak.call.rank] ?? .zero > streak.since
-        }
-        if generatorServes { return .init(prefill, .otherServes) }
-        if isWaiting { return nil }
-        if others(prefill).contains(where: { $0.outcome == .passed && $0.resultAt > streak.since }) {
-            return .init(generator, .otherServes)
-        }
-        let shared = route.engines.filter { engine in
-            !others(engine).isEmpty && others(engine).allSatisfy { $0.streak != nil }
-        }
-        if shared.count == 1, streak.blame?.evidence != .neverScheduled {
-            return .init(shared[0], .failsWithAll)
-        }
-        let untried = canary.sides(of: route).filter { $0.engine.awaitsTest && !$0.hasPassed }
-        let isWeak = [nil, .reportsError, .computesWrongToken].contains(streak.blame?.evidence)
-        if untried.count == 1, isWeak { return .init(untried[0].engine.shard, .neverPassed) }
-        if let blame = streak.blame { return blame }
-        let newer = canary.sides(of: route).filter { !$0.hasPassed }
-        return .init(newer.count == 1 ? newer[0].engine.shard : prefill, .unexplained)
-    }
-
     // MARK: - Slow groups
 
-    /// The engines measure their passes themselves, so queues do not count. One slow pass may be the first use of a
-    /// kernel.
+    /// The engines measure their passes themselves, so queues do not count.
     private mutating func compareSpeeds(_ subjects: [Subject], at now: Instant, wall: WallTime) {
         let before = slowSince
         slowSince = [:]
         for subject in subjects {
-            let (engine, paces) = (subject.engine, subject.progress.paces)
-            // The noise limit makes this the only case that is worth the search for peers.
-            guard paces.last?.seconds ?? 0 > 0.1, paces.count > 1 || engine.awaitsTest else {
-                continue
-            }
-            let peers = subjects.filter {
-                $0.engine.role == engine.role && $0.engine.revision == engine.revision
-                    && $0.engine.shard != engine.shard
-            }.compactMap(\.progress.paces.last)
-            guard !peers.isEmpty else { continue }
-            let factors = paces.suffix(engine.awaitsTest ? 1 : 2).map { pace in
-                peers.map(pace.slowdown).sorted()[(peers.count - 1) / 2]
-            }
+            let engine = subject.engine
             // SGLang times a lone pass through all stages of a pipeline, and one of many through one stage.
             let stages = engine.role == .decode ? 1 : engine.shape.pipelineStages
             let limit = max(Self.slowFactor, 2 * Double(stages))
-            guard let factor = factors.min(), factor >= limit else { continue }
+            guard let factor = slowdown(of: subject, among: subjects), factor >= limit else { continue }
             let since = before[engine.shard] ?? Moment(instant: now, wall: wall)
             slowSince[engine.shard] = since
             let finding = CanaryFinding(
-                route: [engine.shard.group], .slow(factor: Int(min(factor, 1e6))), .alone, since: since.wall)
+                route: [engine.shard.group], .slow(factor: Int(min(factor, Self.largestFactor))), .alone,
+                since: since.wall)
             let time = (now - since.instant).flooredToSeconds
             health[engine.shard] = .failing(finding, for: time, provenFor: time)
         }
     }
 
-    private mutating func warn(_ subjects: [Subject], _ canary: Canary) {
+    /// How many times as slow as its median peer an engine is. Nil if it is fast, or cannot be compared.
+    private func slowdown(of subject: Subject, among subjects: [Subject]) -> Double? {
+        let engine = subject.engine
+        let paces = subject.progress.paces
+        // One slow pass may be the first use of a kernel. It counts only against an engine that awaits its test.
+        let neededPaces = engine.awaitsTest ? 1 : 2
+        guard paces.count >= neededPaces, let last = paces.last, last.seconds > Self.fastPassSeconds else { return nil }
+        let peers = subjects.filter { $0.engine.isPeer(of: engine) }.compactMap(\.progress.paces.last)
+        guard !peers.isEmpty else { return nil }
+        let median = (peers.count - 1) / 2
+        let factors = paces.suffix(neededPaces).map { pace in peers.map(pace.slowdown).sorted()[median] }
+        return factors.min()
+    }
+
+    // MARK: - Warnings
+
+    private mutating func markUnknownAnswers(_ subjects: [Subject], _ canary: Canary) {
         for subject in subjects where [.decode, .mixed].contains(subject.engine.role) {
             guard canary.key.isUnverified(subject.engine), unverified[subject.engine.shard] == nil else { continue }
             let text = canary.key.sample(of: subject.engine)?.spaced
             markUnverified(subject.engine.shard, text.map { .wrongText($0, expected: TestQuestion.all[0].knownAnswer) })
         }
+    }
+
+    private mutating func warn(_ subjects: [Subject], _ canary: Canary) {
         let isUnstable = canary.tests.contains { route, test in
             guard test.outcome == .passed, let engine = canary.subjects[route.generator]?.engine else { return false }
             return canary.key.isUnstable(engine, turn: test.turn)
@@ -218,7 +201,7 @@ public struct CanaryAnalysis: Sendable {
         let blind = subjects.first {
             $0.engine.role.isEngine && $0.passes > 2 && $0.progress.isBlind
         }
-        warnings += blind.map { [.noProgressCounters($0.engine.shard.group)] } ?? []
+        if let blind { warnings.append(.noProgressCounters(blind.engine.shard.group)) }
         for subject in subjects {
             guard let (rank, found) = subject.progress.collapses.min(by: { $0.key < $1.key }) else { continue }
             warnings.append(.draftsRejected(subject.engine.shard.group, rank: rank, found))

@@ -4,27 +4,6 @@
 import Profiles
 public import Base
 
-/// The engines that one request passes, each named by its rank 0.
-public struct CanaryRoute: Codable, Hashable, Comparable, Sendable {
-    public let prefill: ShardID?
-    /// What gives the answer: a decode group, a mixed group or a router.
-    public let generator: ShardID
-
-    public init(prefill: ShardID? = nil, _ generator: ShardID) {
-        (self.prefill, self.generator) = (prefill, generator)
-    }
-
-    public var engines: [ShardID] { prefill.map { [$0, generator] } ?? [generator] }
-    /// The agent of this shard sends the requests.
-    public var sender: ShardID { prefill ?? generator }
-    /// Whether the request goes through a router, as those of clients do.
-    public var isEntry: Bool { generator.group.role == .router }
-
-    public static func < (left: Self, right: Self) -> Bool {
-        (left.sender, left.generator) < (right.sender, right.generator)
-    }
-}
-
 /// Asks an agent to send a test request, or to go on waiting for it, and to read the signs of its engines.
 public struct CanaryCall: Codable, Hashable, Sendable {
     public let route: CanaryRoute
@@ -52,8 +31,12 @@ public struct CanaryCall: Codable, Hashable, Sendable {
     public static let longestWait = Duration.seconds(30)
 
     public init(_ route: CanaryRoute, request: Int64, question: Int, slot: Int, rank: Int?, wait: Duration) {
-        (self.route, self.request, self.question) = (route, request, question)
-        (self.slot, self.rank, self.wait) = (slot, rank, wait)
+        self.route = route
+        self.request = request
+        self.question = question
+        self.slot = slot
+        self.rank = rank
+        self.wait = wait
     }
 }
 
@@ -81,7 +64,9 @@ public struct CanaryAnswer: Codable, Hashable, Sendable {
         public var isOverloaded: Bool?
 
         public init(_ reply: Reply? = nil, earlier: EngineSigns? = nil, signs: EngineSigns? = nil) {
-            (self.reply, self.earlier, self.signs) = (reply, earlier, signs)
+            self.reply = reply
+            self.earlier = earlier
+            self.signs = signs
         }
     }
 
@@ -90,6 +75,9 @@ public struct CanaryAnswer: Codable, Hashable, Sendable {
     public var generator = Side()
 
     public init(to call: CanaryCall) { self.call = call }
+
+    /// Whether the route has a prefill group that has not replied. Decode then lacks the cache.
+    var awaitsPrefill: Bool { call.route.prefill != nil && prefill.reply == nil }
 
     public subscript(engine: ShardID) -> Side {
         get { engine == call.route.prefill ? prefill : generator }
@@ -119,9 +107,10 @@ public struct TestQuestion: Sendable {
         // A rehearsal engine of 2.0.0 continues only a prompt of three equal parts.
         let step = Self.repetitionRange.lowerBound
         var count = step
-        while count * words.count / 2 < shape.contextRanks, count < Self.repetitionRange.upperBound,
-            (count + step) * words.count + Self.spareTokens < shape.pageTokens
-        {
+        while count < Self.repetitionRange.upperBound {
+            let isSplit = count * words.count / 2 >= shape.contextRanks
+            let wouldFillPage = (count + step) * words.count + Self.spareTokens >= shape.pageTokens
+            if isSplit || wouldFillPage { break }
             count += step
         }
         return count

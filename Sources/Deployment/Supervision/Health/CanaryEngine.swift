@@ -30,6 +30,14 @@ public struct CanaryEngine: Codable, Hashable, Sendable {
 
     var role: Role { shard.group.role ?? .mixed }
 
+    /// Whether its next test is urgent.
+    var isInDoubt: Bool { awaitsTest || isStopped || failsProbe }
+
+    /// Whether the two engines should be equally fast.
+    func isPeer(of other: CanaryEngine) -> Bool {
+        role == other.role && revision == other.revision && shard != other.shard
+    }
+
     var isStopped: Bool {
         if case .blocked(_, let processes) = blocked { processes.areStopped } else { false }
     }
@@ -91,11 +99,19 @@ struct Subject: Hashable, Sendable {
     var hasPassed: Bool { passes > 0 }
 
     func processesWork(at now: Instant) -> Bool {
-        processesWorkedAt.map { now - $0 <= Self.processMemory } ?? false
+        guard let processesWorkedAt else { return false }
+        return now - processesWorkedAt <= Self.processMemory
+    }
+
+    /// How long neither its schedulers nor its other processes have worked.
+    func idleTime(at now: Instant) -> Duration {
+        guard let processesWorkedAt else { return progress.stillFor }
+        return min(progress.stillFor, now - processesWorkedAt)
     }
 
     func hasAnsweredUsers(within time: Duration, at now: Instant) -> Bool {
-        answeredUsersAt.map { now - $0 <= time } ?? false
+        guard let answeredUsersAt else { return false }
+        return now - answeredUsersAt <= time
     }
 
     /// Whether the snapshots stand still for longer than any pass or transfer takes.

@@ -12,7 +12,9 @@ public struct EngineSigns: Codable, Hashable, Sendable {
         public var units: Int
 
         public init(steps: Int = 0, units: Int = 0, microseconds: Int = 0) {
-            (self.steps, self.units, self.microseconds) = (steps, units, microseconds)
+            self.steps = steps
+            self.units = units
+            self.microseconds = microseconds
         }
 
         static func + (left: Work, right: Work) -> Work {
@@ -44,6 +46,9 @@ public struct EngineSigns: Codable, Hashable, Sendable {
         public var generated = 0
 
         public init() {}
+
+        /// Whether one more request can run. Without a known `limit`, only an idle rank has room.
+        var hasRoom: Bool { running < (limit ?? 1) }
     }
 
     /// Empty if only the metrics could be read.
@@ -53,10 +58,17 @@ public struct EngineSigns: Codable, Hashable, Sendable {
     /// The tokens of prompts that were computed. It is read together with `output`.
     public var promptTokens: Int?
 
-    public init(_ ranks: [Rank], output: Int? = nil) { (self.ranks, self.output) = (ranks, output) }
+    public init(_ ranks: [Rank], output: Int? = nil) {
+        self.ranks = ranks
+        self.output = output
+    }
 
-    /// The first rank stands for nil.
-    subscript(rank: Int?) -> Rank? { ranks.first { $0.number == rank ?? $0.number } }
+    /// The snapshot of the DP rank with this number, or the first one if `rank` is nil.
+    subscript(rank: Int?) -> Rank? {
+        guard let rank else { return ranks.first }
+        return ranks.first { $0.number == rank }
+    }
+
     var hasCounters: Bool { ranks.contains { $0.prefill != nil } }
     var hasQueue: Bool { ranks.contains { $0.queued > 0 } }
     var hasRunning: Bool { ranks.contains { $0.running > 0 } }
@@ -99,6 +111,18 @@ struct EngineProgress: Hashable, Sendable {
     private static let slowestTransfer = 2000.0
     /// The requests in all steps from which the acceptance of draft tokens is computed.
     private static let draftSample = 400.0
+    /// With fewer tokens for a request in each step, an engine hardly speculates.
+    private static let speculativeTokens = 1.4
+    /// Decode renews its snapshot after so many steps.
+    static let stepsPerSnapshot = 15
+    /// A pass may take so many times as long as the measured speed predicts.
+    private static let passTolerance = 3.0
+    /// The margins of `stillLimit` in seconds, for decode and for engines that compute prompts.
+    private static let decodeMargin = 10.0
+    private static let promptMargin = 6.0
+    /// A transfer is overdue if it exceeds `sendTime` by this time.
+    private static let sendMargin = Duration.seconds(6)
+    private static let largePassLimit = 16
 
     private let role: Role
     private(set) var signs: EngineSigns?
@@ -127,7 +151,7 @@ struct EngineProgress: Hashable, Sendable {
 
     mutating func read(_ new: EngineSigns, at time: Instant) {
         // Several routes read one engine, and their answers may overtake each other.
-        guard time >= readAt ?? time else { return }
+        if let readAt, time < readAt { return }
         readMetrics(new, at: time)
         guard !new.ranks.isEmpty else { return }
         let old = signs ?? EngineSigns([])
@@ -139,22 +163,32 @@ struct EngineProgress: Hashable, Sendable {
             rankComputedAt[rank.number] = readAt
             computedAt = readAt
         }
-        stillSince = isSame ? stillSince : time
-        if old.sending == 0 || new.sending < old.sending && output == nil { sentAt = time }
-        let work = role == .prefill ? (old.prefill, new.prefill) : (old.decode, new.decode)
-        if let pace = Pace(from: work.0, to: work.1) { paces = paces.suffix(1) + [pace] }
-        if let pace = Pace(from: old.prefill, to: new.prefill), signs != nil, pace.units > Double(Self.testTokens) {
-            largePasses = largePasses.suffix(15) + [pace]
-        }
+        if !isSame { stillSince = time }
+        // With metrics, `readMetrics` sees the end of a transfer. Without them, only a shorter queue shows it.
+        let hasEndedTransfer = output == nil && new.sending < old.sending
+        if old.sending == 0 || hasEndedTransfer { sentAt = time }
+        readPaces(from: old, to: new)
         for rank in new.ranks { readAcceptance(of: rank) }
-        (signs, readAt) = (new, time)
+        signs = new
+        readAt = time
+    }
+
+    private mutating func readPaces(from old: EngineSigns, to new: EngineSigns) {
+        let promptPace = Pace(from: old.prefill, to: new.prefill)
+        let ownPace = role == .prefill ? promptPace : Pace(from: old.decode, to: new.decode)
+        if let ownPace { paces = paces.suffix(1) + [ownPace] }
+        let isFirstReading = old.ranks.isEmpty
+        if let promptPace, !isFirstReading, promptPace.units > Double(Self.testTokens) {
+            largePasses.append(promptPace)
+            if largePasses.count > Self.largePassLimit { largePasses.removeFirst() }
+        }
     }
 
     private mutating func readMetrics(_ new: EngineSigns, at time: Instant) {
         if new.output == nil || new.output != output { stepsAtOutput = nil }
         if stepsAtOutput == nil, !new.ranks.isEmpty { stepsAtOutput = new.steps }
         guard let count = new.output else { return }
-        if count > output ?? count {
+        if let output, count > output {
             outputAt = metricsReadAt
             sentAt = time
         }
@@ -171,23 +205,29 @@ struct EngineProgress: Hashable, Sendable {
     /// wait.
     private func hasComputed(from old: EngineSigns.Rank, to new: EngineSigns.Rank) -> Bool {
         // The health checks of others make tiny passes, also in a prefill engine that only waits.
-        let noise = role == .prefill && old.queued == 0 ? Self.testTokens : 0
+        let isIdlePrefill = role == .prefill && old.queued == 0
+        let noise = isIdlePrefill ? Self.testTokens : 0
         if let work = new.prefill {
-            return work.units &- (old.prefill?.units ?? 0) > noise || new.decode != old.decode
+            let computedTokens = work.units &- (old.prefill?.units ?? 0)
+            return computedTokens > noise || new.decode != old.decode
         }
+        let mayHaveRun = role != .decode || new.running > 0
         let hasMoved = (new.usedTokens &- old.usedTokens).magnitude > noise || new.queued < old.queued
-        return hasMoved && (role != .decode || new.running > 0)
+        return hasMoved && mayHaveRun
     }
 
     /// Garbled text is hard to predict, so its drafts are rejected. Source: Z.ai, "Scaling Pain", April 2026.
     private mutating func readAcceptance(of rank: EngineSigns.Rank) {
-        guard let mark = draftMarks[rank.number], Double(mark.decode.units) >= Self.draftSample
-        else { return draftMarks[rank.number] = rank }
+        guard let mark = draftMarks[rank.number], Double(mark.decode.units) >= Self.draftSample else {
+            draftMarks[rank.number] = rank
+            return
+        }
         let requests = Double(rank.decode.units) - Double(mark.decode.units)
         guard requests >= Self.draftSample else { return }
         let usual = Double(mark.generated) / Double(mark.decode.units)
         let now = (Double(rank.generated) - Double(mark.generated)) / requests
-        let hasCollapsed = usual >= 1.4 && now - 1 < (usual - 1) / 4
+        // One token of each step is no draft. A collapse leaves less than a quarter of the accepted drafts.
+        let hasCollapsed = usual >= Self.speculativeTokens && now - 1 < (usual - 1) / 4
         collapses[rank.number] = hasCollapsed ? .init(now: now, usual: usual) : nil
         draftMarks[rank.number] = rank
     }
@@ -195,33 +235,43 @@ struct EngineProgress: Hashable, Sendable {
     // MARK: - Hung or busy
 
     /// Whether the readings cannot tell a long pass from a hang.
-    var isBlind: Bool { !(signs?.hasCounters ?? false) }
+    var isBlind: Bool { signs?.hasCounters != true }
 
     var stillFor: Duration { (readAt ?? .zero) - (stillSince ?? .zero) }
 
-    /// How long the snapshots may stand still: a margin, and three times what the largest pass needs at the measured
-    /// speed. Decode renews them every 15 steps.
+    /// How long the snapshots may stand still: a margin, and `passTolerance` times the longest work between two.
     func stillLimit(chunkTokens: Int) -> Duration {
         guard let signs, !isBlind else { return Self.longestPass }
         func seconds(_ work: EngineSigns.Work, per count: Int) -> Double {
             Double(work.microseconds) / 1e6 / Double(max(count, 1))
         }
-        let perToken =
-            largePasses.map { $0.seconds / $0.units }.max()
-            ?? seconds(signs.prefill, per: signs.prefill.units)
-        let pass = perToken * Double(chunkTokens)
-        let steps = 15 * max(seconds(signs.decode, per: signs.decode.steps), 0)
-        let expected = role == .decode ? max(steps, 15 * (paces.last?.seconds ?? 0)) : max(pass, steps)
-        if role != .decode, signs.prefill.units == 0 { return Self.longestPass }
-        return .seconds(min((role == .decode ? 10 : 6) + 3 * expected, Self.longestPass.inSeconds))
+        func limit(margin: Double, expected: Double) -> Duration {
+            .seconds(min(margin + Self.passTolerance * expected, Self.longestPass.inSeconds))
+        }
+        let steps = Double(Self.stepsPerSnapshot)
+        let meanStep = max(seconds(signs.decode, per: signs.decode.steps), 0)
+        if role == .decode {
+            let lastStep = paces.last?.seconds ?? 0
+            return limit(margin: Self.decodeMargin, expected: steps * max(meanStep, lastStep))
+        }
+        // The speed is not known before the first prompt.
+        if signs.prefill.units == 0 { return Self.longestPass }
+        let slowestPerToken = largePasses.map { $0.seconds / $0.units }.max()
+        let perToken = slowestPerToken ?? seconds(signs.prefill, per: signs.prefill.units)
+        let largestPass = perToken * Double(chunkTokens)
+        return limit(margin: Self.promptMargin, expected: max(largestPass, steps * meanStep))
     }
 
-    func hasOutput(since horizon: Instant) -> Bool { outputAt.map { $0 >= horizon } ?? false }
+    func hasOutput(since horizon: Instant) -> Bool {
+        guard let outputAt else { return false }
+        return outputAt >= horizon
+    }
 
     /// Whether a pass has ended. `rank` is a DP rank, or nil for any.
     func hasComputed(since horizon: Instant, rank: Int? = nil) -> Bool {
         let time = if let rank { rankComputedAt[rank] } else { computedAt }
-        return time.map { $0 >= horizon } ?? false
+        guard let time else { return false }
+        return time >= horizon
     }
 
     /// The longest time that the transfer of one prompt needs.
@@ -244,7 +294,7 @@ struct EngineProgress: Hashable, Sendable {
     /// Whether prefill sends caches, and the oldest transfer is not overdue.
     var isSending: Bool {
         guard let signs, signs.sending > 0, let readAt, let sentAt else { return false }
-        return readAt - sentAt <= .seconds(6) + sendTime
+        return readAt - sentAt <= Self.sendMargin + sendTime
     }
 
     /// Whether prefill has computed all its prompts, and no transfer ends.
@@ -256,8 +306,9 @@ struct EngineProgress: Hashable, Sendable {
     /// Whether the last reading shows more than a test could cause.
     var hasUsers: Bool {
         let ranks = signs?.ranks ?? []
-        return ranks.count { $0.running > 0 } > 1
-            || ranks.contains { $0.queued > 0 || $0.running > 1 || $0.usedTokens > Self.testTokens }
+        let runningRanks = ranks.count { $0.running > 0 }
+        if runningRanks > 1 { return true }
+        return ranks.contains { $0.queued > 0 || $0.running > 1 || $0.usedTokens > Self.testTokens }
     }
 
     /// Whether the schedulers generate tokens, but none leaves the engine.

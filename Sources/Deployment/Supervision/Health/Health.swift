@@ -91,14 +91,17 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
     public let since: WallTime
 
     public init(route: [GroupName], rank: Int? = nil, _ symptom: Symptom, _ evidence: Evidence, since: WallTime) {
-        (self.route, self.rank, self.symptom) = (route, rank, symptom)
-        (self.evidence, self.since) = (evidence, since)
+        self.route = route
+        self.rank = rank
+        self.symptom = symptom
+        self.evidence = evidence
+        self.since = since
     }
 
     /// Whether the partner may be at fault too, because nothing but the failing pair speaks against the group.
     public var mayLieInPair: Bool {
-        route.count > 1
-            && [.unexplained, .reportsError, .neverPassed, .failsWithAll, .computesWrongToken].contains(evidence)
+        let indirect: [Evidence] = [.unexplained, .reportsError, .neverPassed, .failsWithAll, .computesWrongToken]
+        return route.count > 1 && indirect.contains(evidence)
     }
 
     /// A slow group still gives right answers.
@@ -112,8 +115,9 @@ public enum CanaryWarning: Codable, Hashable, Sendable {
         let now, usual: Int
 
         init(now: Double, usual: Double) {
-            let hundredths = [now, usual].map { Int(min(max($0, 0), 100) * 100) }
-            (self.now, self.usual) = (hundredths[0], hundredths[1])
+            func hundredths(_ tokens: Double) -> Int { Int(min(max(tokens, 0), 100) * 100) }
+            self.now = hundredths(now)
+            self.usual = hundredths(usual)
         }
     }
 

@@ -53,6 +53,10 @@ public enum HealthVerdict: Hashable, Sendable {
 }
 
 extension GroupView {
+    /// The wait is so many times as long if a restart has not helped, and if the network may explain the failures.
+    private static let repeatedRestartFactor = 6
+    private static let networkFactor = 3
+
     /// Whether the tests have failed for so long that waiting will not help. The weaker the evidence, the longer the
     /// wait. `awaitsNetwork`: whether a node that is silent, or has just returned, may explain the failures.
     public func mustEndForTests(_ timing: Timing, awaitsNetwork: Bool) -> Bool {
@@ -69,15 +73,16 @@ extension GroupView {
             return takesTraffic ? nil : limit...limit
         }
         var limit = timing.unresponsiveAfter
+        // A stall may end by itself. The longer a load takes, the more a wait can save.
         if finding.symptom == .timeout || finding.evidence == .unreachable {
             limit = max(limit, (load ?? .zero) / 4)
         }
         // A path that seems blocked may open again. Another load on the same nodes would only delay that.
         if repeatsRestart, [.unexplained, .unreachable].contains(finding.evidence) {
-            limit = max(limit, timing.unresponsiveAfter * 6)
+            limit = max(limit, timing.unresponsiveAfter * Self.repeatedRestartFactor)
         }
         // TCP needs time after the return of a node.
-        if awaitsNetwork { limit = max(limit, timing.patience(forLoad: load)) * 3 }
+        if awaitsNetwork { limit = max(limit, timing.patience(forLoad: load)) * Self.networkFactor }
         return limit...max(limit, timing.patienceWithoutProof(forLoad: load))
     }
 }

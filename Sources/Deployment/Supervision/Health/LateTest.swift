@@ -43,25 +43,44 @@ struct LateTest {
     let now: Instant
 
     /// Work counts for two examinations of the test.
-    private var horizon: Instant { now + (.zero - RouteTest.nextWait * 2) }
+    private var horizon: Instant { now.earlier(by: RouteTest.nextWait * 2) }
     private var rank: EngineSigns.Rank? { answer.generator.signs?[answer.call.rank] }
 
-    /// The engines that have not replied.
+    var isQueuedInDecode: Bool { (rank?.queued ?? 0) > 0 }
+
+    /// The engines that have not replied. Prefill comes first.
     var sides: [Side] {
-        var last = judge(generator)
-        guard let prefill, answer.prefill.reply == nil else { return [last] }
-        var first = judge(prefill)
-        guard answer.generator.reply == nil else { return [first] }
-        last.awaited = activity(awaitedBy: last, prefill: first.own)
-        if mayWaitForDecode(first) { first.awaited = last.activity }
+        var generatorSide = judge(generator)
+        guard let prefill, answer.prefill.reply == nil else { return [generatorSide] }
+        var prefillSide = judge(prefill)
+        guard answer.generator.reply == nil else { return [prefillSide] }
+        generatorSide.awaited = activity(awaitedBy: generatorSide, prefill: prefillSide.own)
+        if mayWaitForDecode(prefillSide) { prefillSide.awaited = generatorSide.activity }
         // An engine may have several tokenizers, so a later test can pass the one that holds this test.
-        if first.awaited == nil, first.evidence == .unexplained, generator.processesWork(at: now) {
-            first.awaited = .unclear
+        if prefillSide.awaited == nil, prefillSide.evidence == .unexplained, generator.processesWork(at: now) {
+            prefillSide.awaited = .unclear
         }
-        if last.awaited == nil, last.evidence == .unexplained, prefill.processesWork(at: now) {
-            last.awaited = .unclear
+        if generatorSide.awaited == nil, generatorSide.evidence == .unexplained, prefill.processesWork(at: now) {
+            generatorSide.awaited = .unclear
         }
-        return [first, last]
+        return [prefillSide, generatorSide]
+    }
+
+    /// The failure of a test that may not wait any longer.
+    func timeout(of sides: [Side]) -> RouteTest.Failure {
+        let suspect = sides.suspect
+        var failure = RouteTest.Failure(symptom: .timeout, blame: suspect.map { .init($0.shard, $0.evidence) })
+        let candidates = suspect.map { [$0] } ?? sides
+        failure.isProof = candidates.contains { $0.activity == .stalled && $0.isConclusive }
+        failure.working = sides.first { $0.own == .advances }?.shard
+        let hasPartnerReplied = answer.call.route.prefill != nil && sides.count == 1
+        if let subject = suspect?.subject, failure.isDirect {
+            failure.age = subject.idleTime(at: now)
+        } else if hasPartnerReplied {
+            failure.blame = .init(sides[0].shard, .otherAnswered)
+        }
+        if sides.activity == .unclear { failure.age = now - (test.quietSince ?? now) }
+        return failure
     }
 
     // MARK: - One engine
@@ -76,23 +95,24 @@ struct LateTest {
             return Side(subject: subject, own: .advances)
         }
         // Passes without output may also serve requests that the metrics leave out.
-        let isConclusive = evidence != .alone || test.isAnswerOverdue && answer.generator.signs?.output != nil
+        let isOutputLost = test.isAnswerOverdue && answer.generator.signs?.output != nil
+        let isConclusive = evidence != .alone || isOutputLost
+        let areProcessesWatched = engine.processWork != nil
         return Side(
             subject: subject, own: mayWork(subject, despite: evidence) ? .unclear : .stalled,
             evidence: evidence,
-            isConclusive: isConclusive && engine.processWork != nil)
+            isConclusive: isConclusive && areProcessesWatched)
     }
 
     private func judgeUnreadable(_ subject: Subject) -> Side {
         let progress = subject.progress
-        if subject.engine.answersUsers || progress.hasOutput(since: horizon) || progress.hasComputed(since: horizon) {
+        let hasOutput = subject.engine.answersUsers || progress.hasOutput(since: horizon)
+        if hasOutput || progress.hasComputed(since: horizon) {
             return Side(subject: subject, own: .advances)
         }
-        let isSilent = subject.engine.failsProbe
-        return Side(
-            subject: subject,
-            own: isSilent && !subject.processesWork(at: now) ? .stalled : .unclear,
-            evidence: isSilent ? .unreachable : .unexplained, isConclusive: false)
+        guard subject.engine.failsProbe else { return Side(subject: subject, own: .unclear, isConclusive: false) }
+        let own: Activity = subject.processesWork(at: now) ? .unclear : .stalled
+        return Side(subject: subject, own: own, evidence: .unreachable, isConclusive: false)
     }
 
     /// What shows that the engine does nothing for this test. Nil if it advances.
@@ -106,11 +126,15 @@ struct LateTest {
             return nil
         }
         if subject.isFrozen { return subject.engine.blocked ?? .frozen }
-        guard isPrefill else {
-            if isEmpty(subject) { return .neverScheduled }
-            if test.isAnswerOverdue || progress.losesOutput { return .alone }
-            return computes || progress.isInPass ? nil : .unexplained
-        }
+        if isPrefill { return evidence(againstPrefill: subject, computes: computes) }
+        if isEmpty(subject) { return .neverScheduled }
+        if test.isAnswerOverdue || progress.losesOutput { return .alone }
+        if computes || progress.isInPass { return nil }
+        return .unexplained
+    }
+
+    private func evidence(againstPrefill subject: Subject, computes: Bool) -> CanaryFinding.Evidence? {
+        let progress = subject.progress
         if progress.isInPass || progress.isSending { return nil }
         if answer.generator.reply != nil || progress.losesTransfers { return .unexplained }
         if computes { return nil }
@@ -121,7 +145,7 @@ struct LateTest {
     private func mayWork(_ subject: Subject, despite evidence: CanaryFinding.Evidence) -> Bool {
         if subject.progress.isBlind || subject.processesWork(at: now) { return true }
         guard evidence == .unexplained, subject.engine.role != .prefill else { return false }
-        // It shows within seconds whether the engine is frozen.
+        // `isFrozen` soon decides about a snapshot that stands still, so the first failure waits for that.
         if subject.progress.isStill { return test.streak == nil }
         // The DP ranks make their passes together, so one may wait for the others.
         return rank?.queued != 0 && subject.advances(since: horizon)
@@ -158,17 +182,17 @@ struct LateTest {
 
     /// Decode waits for the cache of the test, and before that for the caches of the prompts that fill its room.
     private func activity(awaitedBy side: Side, prefill own: Activity) -> Activity? {
-        if generator.engine.isStopped || [.neverScheduled, .alone, .unreachable].contains(side.evidence) {
-            return nil
-        }
+        let showsOwnFault = [.neverScheduled, .alone, .unreachable].contains(side.evidence)
+        if generator.engine.isStopped || showsOwnFault { return nil }
         if generator.isFrozen, generator.progress.signs?.hasRunning == true { return nil }
-        let all = max(own, otherPrefills)
+        let anyPrefill = max(own, otherPrefills)
         guard let rank, rank.queued > 0 else {
             if overtaken.contains(answer.call.route.sender) { return nil }
-            return isCurrent(generator) || !generator.progress.isBlind ? own : all
+            let isQueueKnown = isCurrent(generator) || !generator.progress.isBlind
+            return isQueueKnown ? own : anyPrefill
         }
         let awaitsNoCache = rank.held == rank.queued && !generator.progress.isStill
-        return awaitsNoCache ? min(all, .unclear) : all
+        return awaitsNoCache ? min(anyPrefill, .unclear) : anyPrefill
     }
 }
 

@@ -12,10 +12,9 @@ struct RouteTest: Hashable, Sendable {
         let evidence: CanaryFinding.Evidence
 
         init(_ engine: ShardID, _ evidence: CanaryFinding.Evidence) {
-            (self.engine, self.evidence) = (engine, evidence)
+            self.engine = engine
+            self.evidence = evidence
         }
-
-        var isDirect: Bool { evidence.isDirect }
     }
 
     /// One failed test.
@@ -28,6 +27,9 @@ struct RouteTest: Hashable, Sendable {
         var isProof = true
         /// The side that works for its users, and so cannot be to blame.
         var working: ShardID?
+
+        /// Whether an engine shows its own fault, whatever the other routes do.
+        var isDirect: Bool { blame?.evidence.isDirect == true }
     }
 
     /// Failures in a row.
@@ -43,7 +45,7 @@ struct RouteTest: Hashable, Sendable {
         var symptom: CanaryFinding.Symptom { last.symptom }
         var blame: Blame? { last.blame }
         /// One failure may be chance.
-        var isConfirmed: Bool { isRepeated || blame?.isDirect ?? false }
+        var isConfirmed: Bool { isRepeated || last.isDirect }
     }
 
     /// The request that is open.
@@ -64,8 +66,8 @@ struct RouteTest: Hashable, Sendable {
     /// The shortest wait for a new request, and the wait after which an open one is examined again.
     private static let firstWait = Duration.seconds(5)
     static let nextWait = Duration.seconds(4)
-    /// A snapshot is up to 15 steps old.
-    private static let stepsForAnswer = 15 + TestQuestion.tokens
+    /// The steps of the answer, and those by which a snapshot may lag.
+    private static let stepsForAnswer = EngineProgress.stepsPerSnapshot + TestQuestion.tokens
 
     var request: Request?
     private(set) var outcome = Outcome.open
@@ -104,25 +106,26 @@ struct RouteTest: Hashable, Sendable {
 
     /// Begins a request. It goes to the rank that fails, or else to the next one with room.
     mutating func begin(_ route: CanaryRoute, _ sides: [Subject], question: Int, at now: Instant) -> CanaryCall {
+        invariant(request == nil, "test_request_is_still_open")
         let ranks = sides.last?.progress.signs?.ranks ?? []
         let slots = max(1, sides.map { $0.progress.signs?.ranks.count ?? 1 }.max() ?? 1)
         func rank(_ slot: Int) -> EngineSigns.Rank? {
             ranks.count > 1 ? ranks[slot % ranks.count] : nil
         }
         let rotation = (1...slots).map { (slot + $0) % slots }
-        let failing = rotation.first {
-            sides.last?.engine.failingRanks.contains(rank($0)?.number ?? 0) ?? false
+        let failingRanks = sides.last?.engine.failingRanks ?? []
+        let failing = rotation.first { failingRanks.contains(rank($0)?.number ?? 0) }
+        let free = rotation.first { candidate in
+            guard let snapshot = rank(candidate) else { return true }
+            return snapshot.hasRoom
         }
-        let free = rotation.first {
-            rank($0).map { $0.running < $0.limit ?? 1 } ?? true
-        }
-        let chosen = streak?.call.slot ?? askedSlot ?? failing ?? free ?? rotation[0]
-        if streak == nil, askedSlot == nil { slot = chosen }
-        let usual = times.count == 2 ? times.min() ?? .zero : .zero
+        // A test that repeats or compares a failure does not advance the rotation.
+        let fixedSlot = streak?.call.slot ?? askedSlot
+        if fixedSlot == nil { slot = failing ?? free ?? rotation[0] }
+        let chosen = fixedSlot ?? slot
         var call = CanaryCall(
             route, request: now.nanoseconds / 1_000_000, question: question,
-            slot: chosen, rank: rank(chosen)?.number,
-            wait: min(max(Self.firstWait, usual * 2), CanaryCall.longestWait).flooredToSeconds)
+            slot: chosen, rank: rank(chosen)?.number, wait: initialWait)
         call.repetitions = TestQuestion.all[question].repetitions(for: sides.first?.engine.shape ?? PassShape())
         if route.prefill != nil, let count = sides.first?.progress.signs?.ranks.count, count > 1,
             CanaryCall.slotLimit.isMultiple(of: count)
@@ -131,6 +134,12 @@ struct RouteTest: Hashable, Sendable {
         }
         open(call, at: now)
         return call
+    }
+
+    /// How long the first call waits: twice the usual time of a request, once `times` shows it.
+    private var initialWait: Duration {
+        guard times.count == 2, let usual = times.min() else { return Self.firstWait }
+        return min(max(Self.firstWait, usual * 2), CanaryCall.longestWait).flooredToSeconds
     }
 
     mutating func open(_ call: CanaryCall, at now: Instant) {
@@ -145,8 +154,7 @@ struct RouteTest: Hashable, Sendable {
 
     /// Counts the steps for `isAnswerOverdue`.
     mutating func countSteps(_ answer: CanaryAnswer) {
-        let hasCache = answer.call.route.prefill == nil || answer.prefill.reply != nil
-        guard hasCache, let rank = answer.generator.signs?[answer.call.rank], rank.queued == 0 else {
+        guard !answer.awaitsPrefill, let rank = answer.generator.signs?[answer.call.rank], rank.queued == 0 else {
             stepsAtStart = nil
             isAnswerOverdue = false
             return
@@ -171,14 +179,22 @@ struct RouteTest: Hashable, Sendable {
         healthySince = healthySince ?? now
     }
 
-    /// Nothing shows a fault. Wrong texts stay in doubt, and so do errors unless `endsErrors`. This time does not count
-    /// for them.
+    /// Whether a sign of work ends `streak`. It never disproves a wrong text, and an error only if `endsErrors`.
+    private func doesWorkEndStreak(endsErrors: Bool) -> Bool {
+        guard let streak else { return false }
+        if outcome == .refused { return true }
+        // After a finding, the first sign of work may be chance too.
+        if outcome == .failed, streak.isConfirmed { return false }
+        switch streak.symptom {
+        case .timeout: return true
+        case .error: return endsErrors
+        case .wrongText, .slow: return false
+        }
+    }
+
+    /// Nothing shows a fault. If `streak` goes on nevertheless, the time since `resultAt` does not count for it.
     mutating func keepWaiting(_ reason: Wait, endsErrors: Bool = false, at now: Instant) {
-        // After a finding, one sign of work may be chance too.
-        let isFirstSign = outcome == .failed && streak?.isConfirmed == true
-        let isOver =
-            if case .error = streak?.symptom { endsErrors } else { streak?.symptom == .timeout }
-        if outcome == .refused || isOver && !isFirstSign { streak = nil }
+        if doesWorkEndStreak(endsErrors: endsErrors) { streak = nil }
         if var paused = streak {
             paused.since = paused.since + (now - resultAt)
             paused.provenSince = paused.provenSince.map { $0 + (now - resultAt) }
@@ -196,14 +212,14 @@ struct RouteTest: Hashable, Sendable {
 
     mutating func fail(_ failure: Failure, isRefusal: Bool = false, at now: Instant, wall: WallTime) {
         guard let request else { return }
-        let since = min(request.calledAt, now + (.zero - failure.age))
+        let since = min(request.calledAt, now.earlier(by: failure.age))
         let lastGood = wall + (min(goodAt ?? since, since) - now)
         // The time of refusals counts for no other failure.
         if outcome == .refused, !isRefusal { streak = nil }
         var new = streak ?? FailureStreak(since: since, lastGood: lastGood, call: request.call, last: failure)
         new.isRepeated = streak != nil
         new.last = failure
-        new.provenSince = failure.isProof ? new.provenSince ?? since : nil
+        new.provenSince.track(failure.isProof, at: since)
         streak = new
         outcome = isRefusal ? .refused : .failed
         resultAt = now

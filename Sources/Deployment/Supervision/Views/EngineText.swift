@@ -51,7 +51,8 @@ extension GroupReason {
 extension ShardReport {
     public var withoutEngineText: ShardReport {
         var report = self
-        (report.reason, report.logTail) = (reason?.withoutEngineText, [])
+        report.reason = reason?.withoutEngineText
+        report.logTail = []
         return report
     }
 }

@@ -91,7 +91,10 @@ public struct ServiceWatch: Sendable {
 
     private mutating func test(at now: Instant, wall: WallTime) -> [CanaryCall] {
         // A test through a router says nothing about that router while one of its engines fails.
-        let tested = groups.filter { $0.canBeTested && !($0.isRouter && doesEngineFail) }
+        let tested = groups.filter { group in
+            if group.isRouter, doesEngineFail { return false }
+            return group.canBeTested
+        }
         let engines = tested.map { group in
             var engine = group.canaryEngine
             engine.hasRandomWeights = settings.hasRandomWeights

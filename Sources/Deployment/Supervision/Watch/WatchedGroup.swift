@@ -4,6 +4,8 @@ public import Base
 public import Profiles
 
 public struct WatchedGroup: Sendable {
+    private typealias Judgement = (result: WatchResult, reason: WatchReason?)
+
     /// DP ranks without room get no test. The first round gives them up after so many further tests.
     private static let spareTests = 12
 
@@ -56,7 +58,8 @@ public struct WatchedGroup: Sendable {
 
     private var hasServed: Bool { probes.report.state != .loading }
     var canBeTested: Bool {
-        isRouter ? probes.report.isHealthy : hasServed && server.name.role != nil
+        if isRouter { return probes.report.isHealthy }
+        return hasServed && server.name.role != nil
     }
 
     var canaryEngine: CanaryEngine {
@@ -132,7 +135,9 @@ public struct WatchedGroup: Sendable {
         let decision = machine.decide(view, at: now)
         verdict = decision.verdict(on: view, at: now)
         forecast = restartForecast(view, at: wall)
-        (result, reason) = resultOfDecision(decision) ?? resultOfTests(canary, analysis) ?? resultOfReadings(settings)
+        let judgement = resultOfDecision(decision) ?? resultOfTests(canary, analysis) ?? resultOfReadings(settings)
+        result = judgement.result
+        reason = judgement.reason
     }
 
     private func restartForecast(_ view: GroupView, at wall: WallTime) -> RestartForecast? {
@@ -151,7 +156,7 @@ public struct WatchedGroup: Sendable {
     }
 
     /// Nil if the agent would call the group ready.
-    private func resultOfDecision(_ decision: GroupDecision) -> (WatchResult, WatchReason?)? {
+    private func resultOfDecision(_ decision: GroupDecision) -> Judgement? {
         if hasServed {
             return decision.condition == .ready ? nil : (.failing, decision.reason.map(WatchReason.group))
         }
@@ -161,7 +166,7 @@ public struct WatchedGroup: Sendable {
     }
 
     /// Nil if the group gets no tests.
-    private func resultOfTests(_ canary: Canary, _ analysis: CanaryAnalysis) -> (WatchResult, WatchReason?)? {
+    private func resultOfTests(_ canary: Canary, _ analysis: CanaryAnalysis) -> Judgement? {
         let tests = canary.tests.filter { $0.key.engines.contains(shard) }.sorted {
             $0.key < $1.key
         }
@@ -193,7 +198,7 @@ public struct WatchedGroup: Sendable {
         return (.pending, .tests(report))
     }
 
-    private func resultOfReadings(_ settings: ServiceWatch.Settings) -> (WatchResult, WatchReason?) {
+    private func resultOfReadings(_ settings: ServiceWatch.Settings) -> Judgement {
         if isRouter { return (hasProbeResult ? .untested : .pending, nil) }
         let progress = readings.progress
         if progress.isStill, !progress.isBlind {
@@ -213,7 +218,8 @@ public struct WatchedGroup: Sendable {
             if verdict.finding != nil, hasHealthyPeer, !isRouter { kinds.append(.wouldEject) }
             // The waits of the agent depend on the role.
             let mustEnd = verdict.mustEnd && server.name.role != nil
-            if hasServed ? mustEnd : hasEnded { kinds.append(.wouldRestart) }
+            let wouldRestart = hasServed ? mustEnd : hasEnded
+            if wouldRestart { kinds.append(.wouldRestart) }
             kinds.removeAll(where: told.contains)
             told += kinds
         } else if !told.isEmpty, result != .pending, reason != .noPartner {

@@ -1,0 +1,175 @@
+// Judges one running generation: it loads, it serves, or it has failed. All ranks start and end together. If one rank
+// is lost, the generation ends on every node, and the next one starts on all of them. A lost node alone does not end a
+// generation at once. While the engine still answers, only the agent is gone, and an unnecessary restart would cost
+// half an hour.
+
+public import Base
+import Diagnosis
+import Profiles
+
+/// What a leader remembers about one generation. A new leader starts without this memory and learns from reports.
+public struct GroupMachine: Hashable, Sendable {
+    /// The nodes read their logs and save the stacks when they hear of a finding. They get this time before the end.
+    private static let evidenceTime = Duration.seconds(10)
+
+    public var policy: SupervisionPolicy
+    /// When to decide again if nothing happens before.
+    public private(set) var nextDeadline: Instant?
+
+    private var start = StartJudge()
+    private var absence = AbsenceJudge()
+    private var silence = SilenceHistory()
+    private var firstFailureSeen: Instant?
+    private var servingSince: Instant?
+    /// Since when the tests have a finding.
+    private var failingSince: Instant?
+    /// Since when a rank reports that it is unresponsive.
+    private var unresponsiveSince: Instant?
+
+    public init(policy: SupervisionPolicy) {
+        self.policy = policy
+    }
+
+    /// The leader's node was suspended for `pause`. This time does not count for any limit.
+    public mutating func slept(for pause: Duration) {
+        start.slept(for: pause)
+        absence.slept(for: pause)
+        silence.slept(for: pause)
+        unresponsiveSince = unresponsiveSince.map { $0 + pause }
+    }
+
+    /// The result of a probe that the leader's own node made.
+    public mutating func masterProbed(_ result: ProbeResult, at now: Instant) {
+        absence.masterProbed(result, at: now)
+    }
+
+    public mutating func decide(_ view: GroupView, at now: Instant) -> GroupDecision {
+        let hasFailedRank = view.ranks.contains(where: \.hasFailed)
+        var round = GroupRound(hasFailedRank ? view : view.withoutOverruledProbe, policy, at: now)
+        silence.observe(&round)
+        failingSince.track(view.health.finding != nil, at: now)
+
+        var decision = hasFailedRank ? decideFailed(&round) : decideRunning(&round)
+        if decision.end == nil { decision.end = endForTests(round) }
+        nextDeadline = round.nextDeadline
+        return decision
+    }
+
+    // MARK: - Reports
+
+    /// Decides after a rank has ended. Waits a moment for other ranks, because their reports may arrive in another
+    /// order than their ends.
+    private mutating func decideFailed(_ round: inout GroupRound) -> GroupDecision {
+        let failed = round.view.ranks.filter(\.hasFailed)
+        invariant(!failed.isEmpty, "no_rank_has_failed")
+        let since = firstFailureSeen ?? round.now
+        firstFailureSeen = since
+        let mayHearMore = failed.count + round.absent.count < round.view.ranks.count
+        if mayHearMore, round.waits(until: since + policy.collectWindow) {
+            return GroupDecision(.stopping, .collectingEnds)
+        }
+        // A node that returns without its processes has rebooted.
+        for rank in failed where silence.nodes.contains(rank.node) {
+            if case .exited(.unknown, _) = rank.report?.reason {
+                return GroupDecision(ending: EndCause(.nodeLost(rank.place)))
+            }
+        }
+        let first = failed.min { ($0.failedAt, $0.rank) < ($1.failedAt, $1.rank) } ?? failed[0]
+        return GroupDecision(ending: .failure(of: first, in: round))
+    }
+
+    private mutating func decideRunning(_ round: inout GroupRound) -> GroupDecision {
+        if let decision = decideUnresponsive(&round) { return decision }
+        guard round.absent.isEmpty else { return decideAbsent(&round) }
+        absence.noteAllPresent()
+
+        let master = round.view.ranks.first
+        if let master, !master.hasReported {
+            var decision = GroupDecision(.waiting, .waits(.firstReport(master.node)))
+            decision.answers = .unknown
+            return decision
+        }
+        guard let master, master.report?.state == .ready else {
+            servingSince = nil
+            return start.decide(&round)
+        }
+        start.forgetProgress()
+        return decideServing(master, round)
+    }
+
+    /// Nil if no rank is unresponsive, or if a silent host may explain it. `AbsenceJudge` decides the second case.
+    private mutating func decideUnresponsive(_ round: inout GroupRound) -> GroupDecision? {
+        let stuck = round.view.ranks.first { $0.report?.state == .unresponsive }
+        unresponsiveSince.track(stuck != nil, at: round.now)
+        guard let stuck, let since = unresponsiveSince else { return nil }
+        guard mayAnswerAgain(stuck, since: since, &round) else {
+            return GroupDecision(ending: .hang(of: stuck, in: round))
+        }
+        guard round.silent.isEmpty else { return nil }
+        return GroupDecision(.down, round.view.reason(ofSilent: stuck))
+    }
+
+    /// Whether to wait for a rank that has failed its probes for `unresponsiveAfter`. A late probe proves nothing,
+    /// because that of a busy engine is late too.
+    private func mayAnswerAgain(_ stuck: RankView, since: Instant, _ round: inout GroupRound) -> Bool {
+        guard let report = stuck.report, let probe = report.reason?.failedProbe else { return false }
+        if silence.awaitsNetwork { return true }
+        let isEngine = report.shard.group.role?.isEngine == true
+        let mayBeBusy = isEngine && round.view.hasServed && probe.isLate
+        guard mayBeBusy, round.view.ranks.blocked == nil else { return false }
+        // The node has already waited for `unresponsiveAfter` before it reported the rank.
+        let remaining = round.patienceWithoutProof - policy.unresponsiveAfter
+        return round.waits(until: since + remaining)
+    }
+
+    private mutating func decideAbsent(_ round: inout GroupRound) -> GroupDecision {
+        let decision: GroupDecision
+        if let report = round.reportOfReadyMaster {
+            decision = absence.decide(byReport: report, &round)
+        } else {
+            let progressedAt = start.noteProgress(round)
+            decision = absence.decideByProbes(progressedAt: progressedAt, &round)
+        }
+        guard decision.answers != .no, var failing = decideByTests(round.view) else { return decision }
+        failing.probesMaster = decision.probesMaster
+        return failing
+    }
+
+    private mutating func decideServing(_ master: RankView, _ round: GroupRound) -> GroupDecision {
+        if let failing = decideByTests(round.view) { return failing }
+        if servingSince == nil { servingSince = round.now }
+        guard master.report?.isHealthy == true else {
+            return GroupDecision(.degraded, round.view.reason(ofSilent: master))
+        }
+        var decision = GroupDecision(.ready)
+        decision.answers = .yes
+        decision.healthySince = servingSince
+        return decision
+    }
+
+    // MARK: - Tests
+
+    /// Nil unless the group fails its tests.
+    private mutating func decideByTests(_ view: GroupView) -> GroupDecision? {
+        let finding: CanaryFinding
+        switch view.health {
+        case .failing(let found, _, _), .neverAnswered(let found): finding = found
+        case .unknown, .healthy, .busy: return nil
+        }
+        servingSince = nil
+        var decision = GroupDecision(.degraded, .failsTests(finding, isEjected: false))
+        decision.answers = finding.isSlow ? .yes : .no
+        return decision
+    }
+
+    /// Nil unless the tests have failed for so long that the generation must end.
+    private func endForTests(_ round: GroupRound) -> EndCause? {
+        let view = round.view
+        guard let finding = view.health.finding, let failingSince, let master = view.ranks.first else { return nil }
+        let isEvidenceSaved = round.now - failingSince >= min(Self.evidenceTime, policy.unresponsiveAfter)
+        guard isEvidenceSaved else { return nil }
+        guard view.mustEndForTests(policy.timing, awaitsNetwork: silence.awaitsNetwork) else { return nil }
+        if case .blocked(let place, _) = finding.evidence { return EndCause(.canaryFailed(place, finding)) }
+        return EndCause(.canaryFailed(master.place, finding))
+    }
+}
