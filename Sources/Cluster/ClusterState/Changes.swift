@@ -12,25 +12,29 @@ extension ReplicatedState {
         guard instance.isCurrent, let reason = reasonToReplace(instance) else { return nil }
         // Only the orders that concern this instance count.
         var orders = instance.nodes.compactMap(order(for:)).filter(\.cordon.isDraining).map(\.strategy)
-        orders += instance.restartOrder.map { [$0] } ?? []
+        if let restartOrder = instance.restartOrder { orders.append(restartOrder) }
         switch reason {
         case .deploymentChanged, .removed: orders.append(strategy)
         case .drained(_, forFault: true) where orders.isEmpty:
+            // No operator has ordered this move, so nobody has accepted an interruption.
             orders = [Strategy(mayInterrupt: false)]
         case .preempted where instance.revision != revision: orders.append(strategy)
         default: break
         }
-        return Replacement(reason, orders.reduce(orders.first ?? Strategy()) { $0.combined(with: $1) })
+        guard let first = orders.first else { return Replacement(reason) }
+        let combined = orders.dropFirst().reduce(first) { $0.combined(with: $1) }
+        return Replacement(reason, combined)
     }
 
     private func reasonToReplace(_ instance: Instance) -> EndReason? {
-        guard plan?.contains(instance.name) ?? false || !isWanted else { return .removed }
+        guard isWanted else { return .stopped }
+        guard let plan, plan.contains(instance.name) else { return .removed }
         guard isWanted(instance.name) else { return .stopped }
-        guard let planned = plan?.group(instance.name) else {
-            let taker = plan?.groups.first {
-                $0.role.isEngine && $0.nodes.contains(where: instance.has)
-            }
-            return instance.role.isEngine ? taker.map { .preempted(by: $0.name) } ?? .planChanged : .planChanged
+        guard let planned = plan.group(instance.name) else {
+            // The plan has no nodes for the group. Another engine may have got them.
+            let taker = plan.groups.first { $0.role.isEngine && $0.nodes.contains(where: instance.has) }
+            guard instance.role.isEngine, let taker else { return .planChanged }
+            return .preempted(by: taker.name)
         }
         let differs = planned != instance.assignment
         if differs, instance.revision != revision { return .deploymentChanged }
@@ -55,7 +59,8 @@ extension ReplicatedState {
     /// The instances that take traffic, if they have other roles than the deployment. Otherwise it is empty.
     public var formerLayout: [Instance] {
         let roles = deployment?.profile.roles.map(\.role) ?? []
-        return workers.contains { !roles.contains($0.role) } ? instances.filter(\.takesTraffic) : []
+        let hasFormerRole = workers.contains { !roles.contains($0.role) }
+        return hasFormerRole ? instances.filter(\.takesTraffic) : []
     }
 
     /// The group whose successor loads on the nodes that this group has lent for a change.
@@ -70,29 +75,31 @@ extension ReplicatedState {
     public func occupants(of group: Assignment) -> [Instance] {
         guard group.role.isEngine else { return [] }
         return instances.filter { other in
-            guard other.role.isEngine, other.isRetired || other.isRunning && other.name != group.name else {
-                return false
-            }
+            guard other.role.isEngine, other.mayHaveProcesses else { return false }
+            let isSameGroup = other.name == group.name
+            if isSameGroup, other.isCurrent { return false }
             return group.ranks.contains { rank in
                 guard other.has(rank.node) else { return false }
+                if isSameGroup || !other.isRunning { return true }
                 // The plan lets two groups share a node only if both fit.
-                return other.name == group.name || !other.isRunning
-                    || plan?.group(other.name)?.rank(of: rank.node) == nil
+                return plan?.group(other.name)?.rank(of: rank.node) == nil
             }
         }
     }
 
     /// Whether a role without a serving instance waits for the nodes of this one.
     public func delaysService(_ instance: Instance) -> Bool {
-        (plan?.groups ?? []).contains { group in
-            occupants(of: group).contains { $0.id == instance.id }
-                && !instances.contains { $0.takesTraffic && $0.role == group.role }
+        guard let plan else { return false }
+        return plan.groups.contains { group in
+            let waitsForInstance = occupants(of: group).contains { $0.id == instance.id }
+            guard waitsForInstance else { return false }
+            return !instances.contains { $0.takesTraffic && $0.role == group.role }
         }
     }
 
     /// Whether an engine runs on a node, or a retired one may still have processes there.
     public func runsEngine(on node: NodeID) -> Bool {
-        instances.contains { $0.role.isEngine && ($0.isRunning || $0.isRetired) && $0.has(node) }
+        instances.contains { $0.role.isEngine && $0.mayHaveProcesses && $0.has(node) }
     }
 
     // MARK: - What the launch gate examines in advance
@@ -112,21 +119,23 @@ extension ReplicatedState {
     public func isSuccessor(_ group: Assignment) -> Bool {
         instances.contains { old in
             guard isOutdated(old), isWanted(group.name) else { return false }
-            return old.name == group.name
-                || group.role.isEngine && old.role.isEngine && current(of: group.name) == nil
-                    && group.nodes.contains(where: old.has)
+            if old.name == group.name { return true }
+            guard group.role.isEngine, old.role.isEngine, current(of: group.name) == nil else { return false }
+            return group.nodes.contains(where: old.has)
         }
     }
 
     /// Whether a finding may be caused by an engine of this cluster, and then disappears with it.
     public func isOfRunningEngine(_ finding: GateFinding) -> Bool {
-        finding.mayEndWithEngine && finding.node.map(runsEngine) ?? false
+        guard finding.mayEndWithEngine, let node = finding.node else { return false }
+        return runsEngine(on: node)
     }
 }
 
 extension [Instance] {
     /// Whether these instances together can answer a request.
     var canServe: Bool {
-        contains { $0.role == .mixed } || contains { $0.role == .prefill } && contains { $0.role == .decode }
+        if contains(where: { $0.role == .mixed }) { return true }
+        return contains { $0.role == .prefill } && contains { $0.role == .decode }
     }
 }

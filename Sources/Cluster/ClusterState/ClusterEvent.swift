@@ -105,11 +105,11 @@ public struct ClusterEvent: Codable, Hashable, Sendable {
 
         /// Whether events of this kind may repeat often without an operator's action.
         var isFrequent: Bool {
-            [
-                .elected, .joined, .lost, .ejected, .admitted, .notServing, .serving, .reduced,
-                .restored, .impaired,
-            ]
-            .contains(self)
+            switch self {
+            case .elected, .joined, .lost, .ejected, .admitted, .impaired: true
+            case .notServing, .serving, .reduced, .restored: true
+            default: false
+            }
         }
     }
 
@@ -212,12 +212,11 @@ extension ReplicatedState {
         events.append(event)
         nextSequence += 1
         let kind = event.kind
-        if kind.isFrequent, events.count(where: { $0.kind == kind }) > Self.frequentEventLimit,
-            let oldest = events.firstIndex(where: { $0.kind == kind })
-        {
+        let isOverLimit = kind.isFrequent && events.count(where: { $0.kind == kind }) > Self.frequentEventLimit
+        if isOverLimit, let oldest = events.firstIndex(where: { $0.kind == kind }) {
             events.remove(at: oldest)
         }
         if events.count > Self.eventLimit { events.removeFirst(events.count - Self.eventLimit) }
+        invariant(events.last?.sequence == event.sequence, "the limits of the event list dropped the newest event")
     }
-
 }

@@ -67,13 +67,15 @@ public struct Credential: Hashable, Sendable {
 
     /// Why an agent with that key may not speak as this node. Nil if it may.
     ///
-    /// The two flags say what the agent has proved.
+    /// `knowsSecret` and `knowsToken` say what the agent has proved.
     public func refusal(to key: NodeKey, knowsSecret: Bool, knowsToken: Bool, at now: WallTime) -> Refusal? {
         if key == self.key {
-            return !isRevoked ? nil : token?.isUsed == false ? .revokedKey : .revoked
+            guard isRevoked else { return nil }
+            return hasUnusedToken ? .revokedKey : .revoked
         }
         if let token, !token.isUsed {
-            return !knowsToken ? .unknownToken : now < token.expires ? nil : .expiredToken
+            guard knowsToken else { return .unknownToken }
+            return now < token.expires ? nil : .expiredToken
         }
         if isRevoked { return .revoked }
         if self.key != nil { return .otherKey }
@@ -82,8 +84,12 @@ public struct Credential: Hashable, Sendable {
 
     /// Whether the roster may record this key.
     public func awaits(_ key: NodeKey) -> Bool {
-        key != self.key && (token?.isUsed == false || self.key == nil && !isRevoked)
+        guard key != self.key else { return false }
+        if hasUnusedToken { return true }
+        return self.key == nil && !isRevoked
     }
+
+    private var hasUnusedToken: Bool { token?.isUsed == false }
 }
 
 extension Credential.Refusal {

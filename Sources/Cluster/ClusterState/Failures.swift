@@ -52,7 +52,8 @@ extension ReplicatedState {
         removeSuspicions(at: time) {
             before.suspects.contains($0.node) && !after.suspects.contains($0.node)
         }
-        // In a full series, a new failure only replaces the points of the oldest one.
+        // In a full series, a new failure replaces the oldest one, so `points` may not grow. The suspects among the
+        // nodes of the latest launch are then tainted again without a gain.
         let isFull = record(of: group).series.failures.count == FailureSeries.limit
         let repeated = isFull ? latest(of: group)?.nodes ?? [] : []
         for node in after.suspects {
@@ -65,9 +66,8 @@ extension ReplicatedState {
         update(old.name) { $0.failures += 1 }
         if judgesChange(old) { update(old.name) { $0.trialFailures += 1 } }
         // A request may end an engine before the leader has seen that it serves.
-        let hadRequests =
-            old.takesTraffic || old.isEjected
-            || old.isAdmitted && cause.diagnosis?.context.phase == .ready
+        let wasReadyUnseen = old.isAdmitted && cause.diagnosis?.context.phase == .ready
+        let hadRequests = old.takesTraffic || old.isEjected || wasReadyUnseen
         // The failed start of a revision that was replaced or rolled back says nothing about the next one.
         guard hadRequests || old.revision == revision else { return }
         let failure = FailureSeries.Failure(cause, on: old.nodes, isStart: !hadRequests, at: time)
@@ -123,18 +123,20 @@ extension ReplicatedState {
     /// The other ranks may end before the leader knows that a node is lost. That is no failure of the engine.
     mutating func blameRecentFailures(on lost: [NodeID], at time: WallTime) {
         for record in groups where record.failures > 0 {
-            guard let failure = record.failureOfLatest, failure.cause.isFailure,
-                time - failure.time < timing.stableView, let old = instance(record.id),
-                let rank = old.nodes.firstIndex(where: lost.contains),
-                old.nodes[rank] != failure.cause.node
-            else { continue }
+            guard let failure = record.failureOfLatest, failure.cause.isFailure else { continue }
+            let isRecent = time - failure.time < timing.stableView
+            guard isRecent, let old = instance(record.id) else { continue }
+            guard let rank = old.nodes.firstIndex(where: lost.contains) else { continue }
+            // A failure on the lost node itself came before the loss, so it still counts.
+            guard old.nodes[rank] != failure.cause.node else { continue }
             let place = RankPlace(NodeRank(rank), on: old.nodes[rank])
             let cause = EndCause(.nodeLost(place), diagnosis: failure.cause.diagnosis)
             update(old.id) { $0.stage = .ended(cause.reason) }
             update(old.name) {
                 $0.failures -= 1
                 $0.trialFailures = max($0.trialFailures - 1, 0)
-                ($0.lastEnd, $0.isGivenUp) = (cause.reason, false)
+                $0.lastEnd = cause.reason
+                $0.isGivenUp = false
                 $0.lastFailure?.cause = cause
             }
             changeSeries(of: old.name, at: time) { $0.remove(failure.cause) }

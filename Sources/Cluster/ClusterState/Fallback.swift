@@ -15,21 +15,27 @@ public struct FallbackRecord: Codable, Hashable, Sendable {
 
 /// When the wanted deployment returns, by the clock of the leader.
 public struct ReturnTimes: Hashable, Sendable {
-    /// If that interrupts nothing.
+    /// The time for a return that interrupts nothing.
     let withoutInterruption: WallTime
-    /// In a minute without requests.
+    /// From this time on, the return may interrupt the service in a minute without requests.
     public let earliest: WallTime
+    /// From this time on, the return no longer waits for such a minute.
     public let latest: WallTime
 }
 
 extension ReplicatedState {
-    /// Nil unless a fallback runs that will end by itself. Each failed return doubles the longest wait, up to three
-    /// times.
+    /// A return costs one load, so the fallback may first serve for the time of this many loads.
+    private static let loadsBeforeReturn = 10
+    /// How often failed returns may double the wait.
+    private static let returnDoublingLimit = 3
+
+    /// Nil unless a fallback runs that will end by itself. Each failed return doubles the wait until `latest`.
     public var returnTimes: ReturnTimes? {
         guard isFallback, let since = fallback.fitsSince, let wanted = wantedRevision?.deployment else { return nil }
         let load = wanted.profile.roles.compactMap { expectedLoad(of: $0.role.group(0)) }.max()
-        let wait = max(timing.returnHold, (load ?? .zero) * 10)
-        let begin = since + wait * ((1 << min(fallback.failedReturns, 3)) - 1)
+        let wait = max(timing.returnHold, (load ?? .zero) * Self.loadsBeforeReturn)
+        let backoffFactor: Int = 1 << min(fallback.failedReturns, Self.returnDoublingLimit)
+        let begin = since + wait * (backoffFactor - 1)
         return ReturnTimes(withoutInterruption: begin, earliest: begin + timing.returnHold, latest: begin + wait)
     }
 
@@ -47,7 +53,7 @@ extension ReplicatedState {
         if case .retry = revisions.last?.author { !strategy.isAtOnce } else { false }
     }
 
-    /// Whether a deployment only leaves the return to the operator. Any other `apply` ends a fallback.
+    /// Whether `new` only turns `returnsFromFallback` off. Any other `apply` ends a fallback.
     public func keepsFallback(_ new: Deployment) -> Bool {
         guard isFallback, var wanted = wantedRevision?.deployment, wanted != new else {
             return false
@@ -60,16 +66,18 @@ extension ReplicatedState {
     mutating func switchOver(to new: Deployment, _ stamp: Stamp) {
         guard let wanted = wantedRevision, let last = revisions.last else { return }
         if !isFallback {
-            let hasFailed = isOwnRevision && stamp.time - last.time < FailureSeries.memory
-            fallback.failedReturns = hasFailed ? fallback.failedReturns + 1 : 0
+            let hasReturnFailed = isOwnRevision && stamp.time - last.time < FailureSeries.memory
+            fallback.failedReturns = hasReturnFailed ? fallback.failedReturns + 1 : 0
         }
         fallback.fitsSince = nil
         let isReturn = new == wanted.deployment
-        let gradual = Strategy(mayInterrupt: isReturn || wanted.strategy.mayInterrupt)
-        if !isServing { hurry { _ in true } }
-        add(
-            new, by: isReturn ? .retry(of: wanted.number) : .fallback(of: wanted.number),
-            isServing ? gradual : .atOnce, stamp)
+        let author: Revision.Author = isReturn ? .retry(of: wanted.number) : .fallback(of: wanted.number)
+        if isServing {
+            add(new, by: author, Strategy(mayInterrupt: isReturn || wanted.strategy.mayInterrupt), stamp)
+        } else {
+            hurry { _ in true }
+            add(new, by: author, .atOnce, stamp)
+        }
         for index in groups.indices { groups[index].isGivenUp = false }
     }
 

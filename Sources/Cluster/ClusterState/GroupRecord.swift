@@ -49,14 +49,25 @@ public struct GroupRecord: Hashable, Sendable {
 
     /// The failure that has ended `generation`. Nil if it has not failed.
     public var failureOfLatest: GroupFailure? {
-        !hasCurrent && lastFailure?.generation == generation ? lastFailure : nil
+        guard !hasCurrent, let lastFailure, lastFailure.generation == generation else { return nil }
+        return lastFailure
+    }
+
+    /// Whether the next launch increases `restarts`.
+    var countsNextLaunchAsRestart: Bool {
+        guard let lastEnd else { return false }
+        return lastEnd.kind != .byOperator && lastEnd != .removed
     }
 
     /// Whether it fails for reasons of its own, so that no change waits for it.
     public var isFailing: Bool { failedBeforeChange || failures > 1 }
 
     /// Forgets the failures, so that the group starts at once.
-    mutating func revive() { (failures, series, isGivenUp) = (0, FailureSeries(), false) }
+    mutating func revive() {
+        failures = 0
+        series = FailureSeries()
+        isGivenUp = false
+    }
 }
 
 /// An unplanned end of a generation.

@@ -27,7 +27,8 @@ public struct InstanceID: Codable, Hashable, Comparable, Sendable {
     public let generation: Generation
 
     public init(_ group: GroupName, _ generation: Generation) {
-        (self.group, self.generation) = (group, generation)
+        self.group = group
+        self.generation = generation
     }
 
     public static func < (left: Self, right: Self) -> Bool {
@@ -61,7 +62,8 @@ public struct Replacement: Hashable, Sendable {
     public internal(set) var strategy: Strategy
 
     init(_ reason: EndReason, _ strategy: Strategy = Strategy()) {
-        (self.reason, self.strategy) = (reason, strategy)
+        self.reason = reason
+        self.strategy = strategy
     }
 }
 
@@ -111,6 +113,8 @@ public struct Instance: Hashable, Sendable {
     public var isEjected: Bool { if case .ejected = stage { true } else { false } }
     public var isRetired: Bool { retirement != nil }
     public var isCurrent: Bool { !isRetired && isRunning }
+    /// Whether it runs, or has retired and is not yet known to be gone.
+    var mayHaveProcesses: Bool { isRunning || isRetired }
 
     /// Whether it runs and has loaded.
     public var hasServed: Bool { servesSince != nil && isRunning }

@@ -19,26 +19,36 @@ extension ReplicatedState {
     ) {
         let record = record(of: group.name)
         let id = InstanceID(group.name, record.nextGeneration)
-        // After the first start, a successor, an added group and a changed launch get requests only after a test.
-        let isNew = record.needsTest || isChanged(group) || record.generation == .none && provenRevision > 0
-        var new = Instance(
-            id: id, assignment: group, revision: revision, stage: .loading(needsTest: isNew && group.role.isEngine))
+        let stage = Stage.loading(needsTest: isUntestedEngine(group, record))
+        var new = Instance(id: id, assignment: group, revision: revision, stage: stage)
         new.workers = group.role == .router ? initialWorkers : []
-        (new.sglang, new.launchedAt, new.pairing.rule) = (sglang, stamp.time, transfer)
+        new.sglang = sglang
+        new.launchedAt = stamp.time
+        new.pairing.rule = transfer
         begin(id, new)
-        // This launch may be the one that tells whether the store is shared.
-        let store = sharesStore ? group.storeOwner.map { self.record(of: $0).generation } : nil
-        update(id) { $0.storeGeneration = store }
+        // `sharesStore` is read after `begin`, because it depends on the `TransferRule` of the new instance.
+        if sharesStore, let owner = group.storeOwner {
+            let storeGeneration = self.record(of: owner).generation
+            update(id) { $0.storeGeneration = storeGeneration }
+        }
         pairLaunched(id)
-        let needsTest = instance(id)?.isPending ?? false
+        // `mustPass` concerns only this launch, so the record of the group does not keep it.
+        let needsTest = instance(id)?.isPending == true
         if mustPass { update(id) { $0.stage = .loading(needsTest: true) } }
-        let isRestart = record.lastEnd.map { $0.kind != .byOperator && $0 != .removed } ?? false
         update(group.name) {
             $0.needsTest = needsTest
-            $0.restarts += isRestart ? 1 : 0
+            if record.countsNextLaunchAsRestart { $0.restarts += 1 }
         }
         restartHistory.launched(group.name, id.generation, epoch: epoch, stoppedAt: stoppedAt, at: stamp.time)
         note(stamp, .launched(group.name, id.generation, after: record.lastEnd))
+    }
+
+    /// Whether an engine gets requests only after a test: it is a successor, its launch has changed, or its group was
+    /// added after the first start.
+    private func isUntestedEngine(_ group: Assignment, _ record: GroupRecord) -> Bool {
+        guard group.role.isEngine else { return false }
+        let isAddedGroup = record.generation == .none && provenRevision > 0
+        return record.needsTest || isChanged(group) || isAddedGroup
     }
 
     /// Takes over a generation whose launch was lost with disks. Without an assignment, the generation ends.
@@ -46,16 +56,7 @@ extension ReplicatedState {
     public mutating func adopt(
         _ id: InstanceID, _ group: Assignment?, of cluster: ClusterNumber? = nil, _ stamp: Stamp
     ) {
-        let adopted = group.map { group in
-            var new = Instance(id: id, assignment: group, revision: revision, stage: .loading(needsTest: false))
-            new.workers = group.role == .router ? plan?.workers ?? [] : []
-            if let owner = group.storeOwner, sharesStore {
-                new.storeGeneration =
-                    owner == group.name
-                    ? id.generation : current(of: owner)?.generation ?? Generation.none
-            }
-            return new
-        }
+        let adopted = group.map { adoptedInstance(id, $0) }
         begin(id, adopted)
         update(id.group) {
             $0.formerCluster = cluster ?? $0.formerCluster
@@ -64,33 +65,54 @@ extension ReplicatedState {
         note(stamp, .adopted(id.group, id.generation, runs: group != nil))
     }
 
+    private func adoptedInstance(_ id: InstanceID, _ group: Assignment) -> Instance {
+        var new = Instance(id: id, assignment: group, revision: revision, stage: .loading(needsTest: false))
+        if group.role == .router { new.workers = plan?.workers ?? [] }
+        guard let owner = group.storeOwner, sharesStore else { return new }
+        if owner == group.name {
+            new.storeGeneration = id.generation
+        } else {
+            new.storeGeneration = current(of: owner)?.generation ?? Generation.none
+        }
+        return new
+    }
+
+    /// Makes `id` the generation that stands for its group. Without `new`, that generation counts as ended.
     private mutating func begin(_ id: InstanceID, _ new: Instance?) {
+        if let new { invariant(new.id == id && new.isCurrent, "\(id) must begin as the current instance") }
         instances.removeAll { $0.name == id.group && !$0.isRetired }
         if let new { instances.put(new, sortedBy: \.id) }
         update(id.group) {
-            ($0.generation, $0.lastGeneration) = (id.generation, id.generation)
-            ($0.lastEnd, $0.isGivenUp) = (new == nil ? .launchLost : nil, false)
+            $0.generation = id.generation
+            $0.lastGeneration = id.generation
+            $0.lastEnd = new == nil ? .launchLost : nil
+            $0.isGivenUp = false
         }
     }
 
     /// The workers with which a router starts. It waits for those that still load. During a rollout it gets only those
     /// that may have requests.
     private var initialWorkers: [PlannedWorker] {
-        instances.contains { $0.isRetired || $0.isPending || $0.isEjected } ? lastingWorkers : plan?.workers ?? []
+        let hasRestrictedInstance = instances.contains { $0.isRetired || $0.isPending || $0.isEjected }
+        if hasRestrictedInstance { return lastingWorkers }
+        return plan?.workers ?? []
     }
 
     /// The engines that take traffic, except retired ones whose successors do too. A router with fixed workers gets
     /// these, so that one restart adds the successor and drops the predecessor.
     var lastingWorkers: [PlannedWorker] {
-        instances.filter {
-            $0.takesTraffic && $0.role.isEngine && !($0.isRetired && current(of: $0.name)?.takesTraffic ?? false)
-        }.map { PlannedWorker($0.assignment) }
+        let lasting = workers.filter { worker in
+            guard worker.isRetired, let successor = current(of: worker.name) else { return true }
+            return !successor.takesTraffic
+        }
+        return lasting.map { PlannedWorker($0.assignment) }
     }
 
     /// A loading instance answers.
     public mutating func loaded(_ id: InstanceID, _ stamp: Stamp) {
         guard var new = instance(id), case .loading(let needsTest) = new.stage else { return }
-        (new.stage, new.servesSince) = (needsTest ? .testing : .serving, stamp.time)
+        new.stage = needsTest ? .testing : .serving
+        new.servesSince = stamp.time
         update(id) { $0 = new }
         let load = RestartRecord.time(from: new.launchedAt, to: stamp.time)
         update(id.group) {
@@ -103,6 +125,7 @@ extension ReplicatedState {
         note(stamp, .ready(id.group, id.generation, load: load, restart: restart))
     }
 
+    /// A tested or an ejected instance gets requests.
     mutating func admit(_ id: InstanceID, _ stamp: Stamp) {
         update(id) { $0.stage = .serving }
         update(id.group) {
@@ -112,18 +135,29 @@ extension ReplicatedState {
         note(stamp, .admitted(id))
     }
 
+    /// Keeps `Instance.ejections` from overflowing.
+    private static let ejectionCountLimit = 100
+
+    /// An instance has failed its tests, and gets no requests until `admit`.
     mutating func eject(_ id: InstanceID, _ finding: CanaryFinding, _ stamp: Stamp) {
-        update(id) { ($0.stage, $0.ejections) = (.ejected(finding), min($0.ejections, 100) + 1) }
+        update(id) {
+            $0.stage = .ejected(finding)
+            $0.ejections = min($0.ejections, Self.ejectionCountLimit) + 1
+        }
         note(stamp, .ejected(id, finding))
     }
 
-    // MARK: - Making way
+    // MARK: - Replacement
 
+    /// The instance keeps its stage, but is no longer current. So its group may launch a successor.
     mutating func retire(_ id: InstanceID, for replacement: Replacement, _ stamp: Stamp) {
         guard let old = instance(id), old.isCurrent else { return }
         openRestart(of: old, EndCause(replacement.reason), failedAt: nil, stamp)
         update(id) { $0.retirement = replacement }
-        update(id.group) { ($0.lastEnd, $0.needsTest) = (replacement.reason, true) }
+        update(id.group) {
+            $0.lastEnd = replacement.reason
+            $0.needsTest = true
+        }
         note(stamp, .retired(id, replacement.reason))
     }
 
@@ -140,11 +174,12 @@ extension ReplicatedState {
                 note(stamp, .ended(old.name, successor.generation, EndCause(.planChanged)))
             }
             update(successor.id) {
-                ($0.stage, $0.retirement) = (.ended(.planChanged), Replacement(.planChanged))
+                $0.stage = .ended(.planChanged)
+                $0.retirement = Replacement(.planChanged)
             }
         }
         update(old.id) { $0.retirement = nil }
-        // The order is given up. Otherwise the same successor would be tried again and again.
+        // The `restart` or `drain` is cancelled. Otherwise the same successor would be tried again and again.
         if record.isGivenUp {
             update(old.id) { $0.restartOrder = nil }
             for node in old.nodes where cordon(of: node) == .drain {
@@ -153,7 +188,9 @@ extension ReplicatedState {
         }
         update(old.name) {
             $0.revive()
-            ($0.generation, $0.lastEnd, $0.needsTest) = (old.generation, nil, false)
+            $0.generation = old.generation
+            $0.lastEnd = nil
+            $0.needsTest = false
         }
         restartHistory.withdraw(old.name, since: old.generation)
         note(stamp, .reinstated(old.id))
@@ -163,7 +200,10 @@ extension ReplicatedState {
     mutating func forget(_ old: Instance) {
         guard let reason = old.endReason else { return }
         if record(of: old.name).generation == old.generation {
-            update(old.id) { ($0.stage, $0.retirement) = (.ended(reason), nil) }
+            update(old.id) {
+                $0.stage = .ended(reason)
+                $0.retirement = nil
+            }
         } else {
             instances.removeAll { $0.id == old.id }
         }
@@ -184,8 +224,11 @@ extension ReplicatedState {
     public mutating func end(_ id: InstanceID, _ cause: EndCause, failedAt: WallTime? = nil, _ stamp: Stamp) {
         guard let old = instance(id), old.isRunning else { return }
         // Only an instance that ends as planned has time for its requests.
-        let drains = old.retirement.map { $0.reason == cause.reason && !$0.strategy.isAtOnce }
-        update(id) { $0.stage = drains ?? false ? .draining(cause.reason) : .ended(cause.reason) }
+        if let retirement = old.retirement, retirement.reason == cause.reason, !retirement.strategy.isAtOnce {
+            update(id) { $0.stage = .draining(cause.reason) }
+        } else {
+            update(id) { $0.stage = .ended(cause.reason) }
+        }
         if old.isCurrent {
             update(id.group) { $0.lastEnd = cause.reason }
             if cause.isFailure { countFailure(of: old, cause, at: stamp.time) }
@@ -209,16 +252,22 @@ extension ReplicatedState {
     /// Opens the record of a restart. A removed group has none.
     private mutating func openRestart(of old: Instance, _ cause: EndCause, failedAt: WallTime?, _ stamp: Stamp) {
         guard cause.reason != .removed else { return }
-        // Only an operator changes the deployment or drains a node. Other plan changes are automatic.
-        let isOrderedChange =
-            old.revision != revision && !isOwnRevision
-            || cordonedRank(of: old.assignment, .drain) != nil
         let restart = RestartRecord(
             number: nextSequence, group: old.name, ended: old.generation, epoch: epoch,
             reason: cause.reason, failure: cause.diagnosis?.kind, die: cause.diagnosis?.die,
-            isOrdered: cause.kind == .byOperator || cause.kind == .planChanged && isOrderedChange,
+            isOrdered: isOrderedEnd(of: old, cause),
             leader: restartHistory.leader, failedAt: failedAt, detectedAt: stamp.time)
         restartHistory.ended(restart, hasServed: old.servesSince != nil)
+    }
+
+    /// Whether an operator has ordered an end, or the change of the plan that causes it.
+    private func isOrderedEnd(of old: Instance, _ cause: EndCause) -> Bool {
+        if cause.kind == .byOperator { return true }
+        guard cause.kind == .planChanged else { return false }
+        // Only an operator changes the deployment or drains a node. Other plan changes are automatic.
+        let hasNewDeployment = old.revision != revision && !isOwnRevision
+        let isDrained = cordonedRank(of: old.assignment, .drain) != nil
+        return hasNewDeployment || isDrained
     }
 
     /// Counts the end of an engine against the node whose loss caused it.

@@ -16,13 +16,16 @@ public struct Maintenance: Codable, Hashable, Sendable {
         public var formerErrors: [String]?
 
         public init(of node: NodeID, in state: ReplicatedState) {
-            (self.node, formerCordon) = (node, state.cordon(of: node))
+            self.node = node
+            formerCordon = state.cordon(of: node)
         }
 
         /// The orders that give the node the cordon that it had before.
         public var release: [Order] {
-            guard formerCordon == nil || formerCordon == .cordon else { return [] }
-            return [.uncordon(node)] + (formerCordon.map { [.cordon(node, $0)] } ?? [])
+            guard let formerCordon else { return [.uncordon(node)] }
+            if formerCordon.isDraining { return [] }
+            // A `cordon` order never weakens a drain, so the drain is removed first.
+            return [.uncordon(node), .cordon(node, formerCordon)]
         }
     }
 
@@ -44,11 +47,16 @@ public struct Maintenance: Codable, Hashable, Sendable {
     /// Nil if nobody carries the maintenance out.
     public internal(set) var renewedAt: WallTime?
 
-    public init(id: String, nodes: [NodeID]) { (self.id, self.nodes) = (id, nodes) }
+    public init(id: String, nodes: [NodeID]) {
+        self.id = id
+        self.nodes = nodes
+    }
 
     /// How often the command, and each node on which it runs, renew the lease.
     public static let renewal = Duration.seconds(15)
     static let lease = renewal * 6
+    /// How long a new leader gives the command to reach it.
+    static let newLeaderGrace = renewal * 2
     /// How long the leader waits for a node that boots. A fallback would begin without it.
     static let bootLimit = Duration.seconds(1800)
 }
@@ -111,20 +119,18 @@ extension ReplicatedState {
         maintenance?.stopped = []
         maintenance?.renewedAt = nil
     }
-
 }
 
 extension TaintRules {
-    /// A new leader gives the command time to reach it.
+    /// Releases the nodes and groups of a maintenance whose command no longer renews its lease.
     func expireMaintenance(_ next: inout ReplicatedState) {
         guard let maintenance = state.maintenance, let renewedAt = maintenance.renewedAt else {
             return
         }
         let isBooting = maintenance.turns.contains { seen.absences[$0.node] != nil }
-        guard
-            situation.hasPassed(isBooting ? Maintenance.bootLimit : Maintenance.lease, stamp.time - renewedAt),
-            situation.hasPassed(Maintenance.renewal * 2, seen.leadsFor)
-        else { return }
+        let limit = isBooting ? Maintenance.bootLimit : Maintenance.lease
+        guard situation.hasPassed(limit, stamp.time - renewedAt) else { return }
+        guard situation.hasPassed(Maintenance.newLeaderGrace, seen.leadsFor) else { return }
         next.expireMaintenance(stamp)
     }
 }

@@ -37,13 +37,15 @@ public struct Strategy: Codable, Hashable, Sendable {
     public var mayInterrupt: Bool
 
     public init(isAtOnce: Bool = false, mayBorrow: Bool = true, mayInterrupt: Bool = true) {
-        (self.isAtOnce, self.mayBorrow, self.mayInterrupt) = (isAtOnce, mayBorrow, mayInterrupt)
+        self.isAtOnce = isAtOnce
+        self.mayBorrow = mayBorrow
+        self.mayInterrupt = mayInterrupt
     }
 
     public static let atOnce = Strategy(isAtOnce: true)
 
-    /// The strategy for an instance that two orders replace. Haste and consent count if one order has them. So does a
-    /// ban.
+    /// The strategy for an instance that two orders replace. `--at-once`, `--yes` and `--no-borrow` apply if either
+    /// order has them.
     func combined(with other: Strategy) -> Strategy {
         Strategy(
             isAtOnce: isAtOnce || other.isAtOnce, mayBorrow: mayBorrow && other.mayBorrow,
@@ -82,7 +84,7 @@ extension ReplicatedState {
         if let error = order.validationError { return .invalid(error) }
         switch order {
         case .stop(let group?, _), .start(let group?), .restart(let group, _):
-            guard plan?.contains(group) ?? false else { return .unknownGroup(group) }
+            guard let plan, plan.contains(group) else { return .unknownGroup(group) }
         default: break
         }
         switch order {
@@ -119,10 +121,16 @@ extension ReplicatedState {
     }
 
     private mutating func setWanted(_ group: GroupName?, _ isWanted: Bool, _ stamp: Stamp) {
-        if group == nil { self.isWanted = isWanted }
         restartHistory.ordered(group)
-        // A start of the whole deployment also cancels the stops of single groups.
-        for name in group.map({ [$0] }) ?? (isWanted ? groups.map(\.name) : []) {
+        var affected: [GroupName] = []
+        if let group {
+            affected = [group]
+        } else {
+            self.isWanted = isWanted
+            // A start of the whole deployment also cancels the stops of single groups.
+            if isWanted { affected = groups.map(\.name) }
+        }
+        for name in affected {
             update(name) {
                 $0.isStoppedByOperator = !isWanted
                 if isWanted { $0.revive() }
@@ -144,7 +152,7 @@ extension ReplicatedState {
         update(group) {
             $0.revive()
             $0.isStoppedByOperator = false
-            $0.lastEnd = $0.lastEnd.map { _ in .restarted }
+            if $0.lastEnd != nil { $0.lastEnd = .restarted }
         }
         note(stamp, .restarted(group))
     }

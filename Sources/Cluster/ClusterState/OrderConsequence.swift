@@ -67,33 +67,54 @@ extension ReplicatedState {
     /// The fact that an order asks for, if it holds already.
     public func holds(_ order: Order) -> OrderConsequence.Fact? {
         switch order {
-        case .apply(let new, let wanted)
-        where new == deployment && (wanted == strategy || provenRevision == revision && !wanted.isAtOnce):
-            .deployed(profile: new.profile.name)
+        case .apply(let new, let strategy):
+            return isDeployed(new, with: strategy) ? .deployed(profile: new.profile.name) : nil
         case .scale(let counts, let strategy):
-            deployment(scaledTo: counts).flatMap { holds(.apply($0, strategy)) }
-        case .cordon(let node, let kind, let strategy) where isCordoned(node, kind, strategy):
-            .cordon(node, cordon(of: node))
-        case .uncordon(let node) where !taints.contains { $0.node == node }: .cordon(node, nil)
-        case .members(.add(let new)) where roster.nodes.contains(new): .member(new)
-        case .members(.remove(let node, _))
-        where roster.departures.contains(where: { $0.node.node == node }):
-            .removed(node)
-        case .members(.promote(let node)) where roster.entry(of: node)?.mayVote ?? false:
-            .setVoter(node, mayVote: true)
-        case .members(.demote(let node)) where !(roster.entry(of: node)?.mayVote ?? true):
-            .setVoter(node, mayVote: false)
-        case .members(.uninvite(let node))
-        where !(roster.credentials[node]?.token?.isPending ?? false):
-            .noToken(node)
-        default: nil
+            guard let scaled = deployment(scaledTo: counts) else { return nil }
+            return holds(.apply(scaled, strategy))
+        case .cordon(let node, let kind, let strategy):
+            return isCordoned(node, kind, strategy) ? .cordon(node, cordon(of: node)) : nil
+        case .uncordon(let node):
+            let isTainted = taints.contains { $0.node == node }
+            return isTainted ? nil : .cordon(node, nil)
+        case .members(let change): return rosterHolds(change)
+        case .stop, .start, .restart, .maintain, .pause, .resume, .record: return nil
         }
+    }
+
+    private func rosterHolds(_ order: MembersOrder) -> OrderConsequence.Fact? {
+        switch order {
+        case .add(let new):
+            return roster.nodes.contains(new) ? .member(new) : nil
+        case .remove(let node, _):
+            let hasDeparted = roster.departures.contains { $0.node.node == node }
+            return hasDeparted ? .removed(node) : nil
+        case .promote(let node):
+            guard let entry = roster.entry(of: node), entry.mayVote else { return nil }
+            return .setVoter(node, mayVote: true)
+        case .demote(let node):
+            guard let entry = roster.entry(of: node), !entry.mayVote else { return nil }
+            return .setVoter(node, mayVote: false)
+        case .uninvite(let node):
+            if let token = roster.credentials[node]?.token, token.isPending { return nil }
+            return .noToken(node)
+        case .lead, .invite, .revoke: return nil
+        }
+    }
+
+    /// The same deployment with another strategy is a new order until the revision is proven. After that, only
+    /// `--at-once` makes it a new order.
+    private func isDeployed(_ new: Deployment, with wanted: Strategy) -> Bool {
+        guard new == deployment else { return false }
+        if wanted == strategy { return true }
+        return provenRevision == revision && !wanted.isAtOnce
     }
 
     /// Another strategy is a new order, as long as the drain has something to move.
     private func isCordoned(_ node: NodeID, _ kind: Cordon, _ strategy: Strategy) -> Bool {
         guard let known = order(for: node), known.cordon >= kind else { return false }
-        return !kind.isDraining || known.strategy == strategy || !current.contains { $0.has(node) }
+        guard kind.isDraining, known.strategy != strategy else { return true }
+        return !current.contains { $0.has(node) }
     }
 
     private func deploying(_ new: Deployment?) -> OrderConsequence {

@@ -41,14 +41,17 @@ public struct Pairing: Hashable, Sendable {
     public var isAtRankLimit = false
 }
 
+extension Instance {
+    fileprivate var takesPartInTransfers: Bool { hasServed && stage != .withdrawn }
+}
+
 extension ReplicatedState {
     /// Whether requests may pass between two instances. A prefill group and a decode group may pair if their settings
     /// were together in one revision.
     public func canPair(_ one: Instance, _ other: Instance) -> Bool {
         guard one.role != other.role, one.role.isEngine, other.role.isEngine else { return true }
-        if one.pairing.isAtRankLimit && other.isPending || other.pairing.isAtRankLimit && one.isPending {
-            return false
-        }
+        if one.pairing.isAtRankLimit, other.isPending { return false }
+        if other.pairing.isAtRankLimit, one.isPending { return false }
         guard one.revision != other.revision, let first = deployment(ofRevision: one.revision),
             let second = deployment(ofRevision: other.revision)
         else { return true }
@@ -66,17 +69,17 @@ extension ReplicatedState {
 
     /// The serving instances with which an instance transfers.
     private func partners(of instance: Instance) -> [Instance] {
-        let other = [Role.prefill: Role.decode, .decode: .prefill][instance.role]
-        return instances.filter {
-            $0.role == other && $0.hasServed && $0.stage != .withdrawn && canPair(instance, $0)
-        }
+        guard instance.role == .prefill || instance.role == .decode else { return [] }
+        let otherRole: Role = instance.role == .prefill ? .decode : .prefill
+        return instances.filter { $0.role == otherRole && $0.takesPartInTransfers && canPair(instance, $0) }
     }
 
     /// An instance was launched. It needs a test if it cannot pair with a group that gets requests.
     mutating func pairLaunched(_ id: InstanceID) {
         guard var new = instance(id) else { return }
-        if new.role == .decode, markPrefillGroupsAtTheirLimit(for: new) {
-            new.stage = .loading(needsTest: true)
+        if new.role == .decode {
+            markPrefillGroupsAtTheirLimit(for: new)
+            if running.contains(where: \.pairing.isAtRankLimit) { new.stage = .loading(needsTest: true) }
         }
         if instances.contains(where: { $0.isAdmitted && !canPair(new, $0) }) {
             new.stage = .loading(needsTest: true)
@@ -87,39 +90,39 @@ extension ReplicatedState {
     /// An instance has begun to serve, so it meets the serving groups of the other role.
     mutating func pairServes(_ new: Instance) {
         for partner in partners(of: new) {
-            for (one, other) in [(new, partner), (partner, new)] {
-                let ranks = one.role == .prefill ? deviceCount(of: other) : 0
-                update(one.id) {
-                    $0.pairing.decodeRanks += ranks
-                    $0.pairing.partners = ($0.pairing.partners + [other.name]).uniqued
-                }
-            }
+            recordPartner(partner, of: new)
+            recordPartner(new, of: partner)
+        }
+    }
+
+    private mutating func recordPartner(_ partner: Instance, of instance: Instance) {
+        let ranks = instance.role == .prefill ? deviceCount(of: partner) : 0
+        update(instance.id) {
+            $0.pairing.decodeRanks += ranks
+            $0.pairing.partners = ($0.pairing.partners + [partner.name]).uniqued
         }
     }
 
     // MARK: - The limit of decode ranks
 
-    /// - Returns: whether a prefill group must not meet this decode instance.
-    private mutating func markPrefillGroupsAtTheirLimit(for decode: Instance) -> Bool {
+    /// Sets `isAtRankLimit` of the prefill instances that must not meet this decode instance.
+    private mutating func markPrefillGroupsAtTheirLimit(for decode: Instance) {
         let loading = running.filter { $0.role == .decode && !$0.hasServed }
         for prefill in partners(of: decode) where rankLimit(of: prefill, meeting: loading) != nil {
             update(prefill.id) { $0.pairing.isAtRankLimit = true }
         }
-        return running.contains(where: \.pairing.isAtRankLimit)
     }
 
     /// Why a prefill instance cannot meet the ranks of these decode groups in addition. Nil if it can. A restart helps
     /// only a prefill group that has met decode ranks which are gone.
     func rankLimit(of prefill: Instance, meeting decodes: [Instance]) -> EndReason? {
-        let serving = running.filter {
-            $0.role == .decode && $0.hasServed && $0.stage != .withdrawn
-        }
+        guard let rule = prefill.pairing.rule, let limit = rule.decodeRankLimit else { return nil }
+        let serving = instances.filter { $0.role == .decode && $0.takesPartInTransfers }
         let met = prefill.pairing.decodeRanks
-        guard let rule = prefill.pairing.rule, let limit = rule.decodeRankLimit,
-            met > serving.map(deviceCount).reduce(0, +),
-            met + decodes.map(deviceCount).reduce(0, +) > limit
-        else { return nil }
-        return rule.rankLimitReason
+        let hasMetEndedRanks = met > serving.map(deviceCount).reduce(0, +)
+        guard hasMetEndedRanks else { return nil }
+        let exceedsLimit = met + decodes.map(deviceCount).reduce(0, +) > limit
+        return exceedsLimit ? rule.rankLimitReason : nil
     }
 
     /// The prefill groups can stay if the decode instance that they must not meet was given up.
@@ -127,11 +130,13 @@ extension ReplicatedState {
         let marked = instances.filter {
             $0.pairing.isAtRankLimit && $0.isCurrent && $0.takesTraffic
         }
-        guard !marked.isEmpty, let plan,
-            groups.allSatisfy({ group in
-                group.name.role != .decode || current(of: group.name)?.takesTraffic ?? !plan.contains(group.name)
-            })
-        else { return }
+        guard !marked.isEmpty, let plan else { return }
+        let awaitsDecode = groups.contains { group in
+            guard group.name.role == .decode else { return false }
+            guard let decode = current(of: group.name) else { return plan.contains(group.name) }
+            return !decode.takesTraffic
+        }
+        guard !awaitsDecode else { return }
         for prefill in marked { update(prefill.id) { $0.pairing.isAtRankLimit = false } }
     }
 
@@ -149,7 +154,8 @@ extension ReplicatedState {
         guard rules.isEmpty else { return rules.contains(where: \.sharesStore) }
         let launches = instances.filter { $0.assignment.store != nil && $0.role.isEngine }
         let never = WallTime(millisecondsSinceEpoch: .min)
-        return launches.max { $0.launchedAt ?? never < $1.launchedAt ?? never }?.pairing.rule?.sharesStore ?? true
+        let lastLaunch = launches.max { ($0.launchedAt ?? never) < ($1.launchedAt ?? never) }
+        return lastLaunch?.pairing.rule?.sharesStore ?? true
     }
 
     /// The groups that use the transfer store of this group, in the plan's order; empty if the group does not own a
@@ -162,36 +168,43 @@ extension ReplicatedState {
     /// Why a running instance must end at once because of the store. If the operator stopped the owner, the other
     /// groups keep running, because connected groups keep each other's addresses.
     func lostStore(of instance: Instance) -> EndReason? {
-        guard let launchedWith = instance.storeGeneration,
-            let owner = instance.assignment.storeOwner, sharesStore,
-            instance.stage != .withdrawn, instance.isRetired || isWanted(instance.name)
-        else { return nil }
+        guard let launchedWith = instance.storeGeneration else { return nil }
+        guard let owner = instance.assignment.storeOwner, sharesStore else { return nil }
+        // A withdrawn or a stopped instance is about to end for its own reason.
+        let isStopped = !instance.isRetired && !isWanted(instance.name)
+        guard instance.stage != .withdrawn, !isStopped else { return nil }
         // The store moves to another group, which starts only when no group of the old store is left.
         if let next = plan?.storeOwner, next != owner, isWanted(next), current(of: next) == nil {
             return .storeLost(owner: owner, ended: nil)
         }
         guard owner != instance.name else { return nil }
-        let (store, record) = (self.instance(InstanceID(owner, launchedWith)), record(of: owner))
-        if store?.isRunning ?? false { return nil }
-        let ended = store?.generation ?? (record.lastEnd == nil ? nil : record.generation)
+        let store = self.instance(InstanceID(owner, launchedWith))
+        if let store, store.isRunning { return nil }
+        let record = record(of: owner)
+        let lastEnded: Generation? = record.lastEnd == nil ? nil : record.generation
+        let ended = store?.generation ?? lastEnded
         let isReplaced = record.generation != .none && ended != launchedWith
-        return isReplaced || isWanted(owner) ? .storeLost(owner: owner, ended: ended) : nil
+        guard isReplaced || isWanted(owner) else { return nil }
+        return .storeLost(owner: owner, ended: ended)
     }
 
     /// Why a group cannot be launched yet because of the store. The store must run first. A new store may start only
-    /// after every group that used the old one has ended. A store in its own process must already serve. Otherwise rank
-    /// 0 of the prefill group on the same node, which also tries to open a store, may take the port first.
+    /// after every group that used the old one has ended.
     func awaitedStore(of group: Assignment) -> GroupWait? {
         guard let owner = group.storeOwner, sharesStore else { return nil }
         guard owner == group.name else {
-            if let store = current(of: owner), store.assignment.store == group.store,
-                store.role != .store || store.hasServed
-            {
-                return nil
-            }
+            if isStoreReady(in: owner, for: group) { return nil }
             return .store(owner: owner, isStopped: !isWanted(owner))
         }
         let sharers = sharers(ofStoreIn: owner)
-        return running.first { sharers.contains($0.name) && $0.storeGeneration != nil }.map { .storeSharer($0.name) }
+        let userOfOldStore = running.first { sharers.contains($0.name) && $0.storeGeneration != nil }
+        return userOfOldStore.map { .storeSharer($0.name) }
+    }
+
+    private func isStoreReady(in owner: GroupName, for group: Assignment) -> Bool {
+        guard let store = current(of: owner), store.assignment.store == group.store else { return false }
+        // A store in its own process must already serve. Otherwise rank 0 of the prefill group on the same node, which
+        // also tries to open a store, may take the port first.
+        return store.role != .store || store.hasServed
     }
 }

@@ -21,8 +21,9 @@ extension ReplicatedState {
 
     mutating func resume(_ stamp: Stamp) {
         guard let ended = pause.take() else { return }
-        let isOver = ended.until.map { $0 <= stamp.time } ?? false
-        note(stamp, .ordered(.external("the end of the pause" + (isOver ? ", by its time limit" : ""))))
+        var words = "the end of the pause"
+        if let until = ended.until, until <= stamp.time { words += ", by its time limit" }
+        note(stamp, .ordered(.external(words)))
     }
 }
 

@@ -34,30 +34,35 @@ public struct Replica: Sendable {
 
     /// The unusable rows on which decisions depend, sorted. The others are only history.
     public var gaps: [String] {
-        unusable.keys.filter { key in
-            !["event/", "restart/", "tally/"].contains(where: key.hasPrefix)
-        }.sorted()
+        let historyTables = ["event/", "restart/", "tally/"]
+        return unusable.keys.filter { key in !historyTables.contains(where: key.hasPrefix) }.sorted()
     }
 
     /// The transaction that makes `next` the state. It deletes the ``gaps``, because `next` was decided without them.
     public func transaction(to next: ReplicatedState) -> Transaction {
-        Transaction(
-            basedOn: store.version, writes: gaps.map { Write($0, nil) } + Table.all.flatMap { $0.writes(state, next) })
+        let deletions = gaps.map { Write($0, nil) }
+        let changes = Table.all.flatMap { $0.writes(state, next) }
+        return Transaction(basedOn: store.version, writes: deletions + changes)
     }
 
     private mutating func read(_ write: Write) {
         let name = write.key.prefix { $0 != "/" }
         // A later version may have more tables.
         guard let table = Table.all.firstIndex(where: { $0.name == name }) else { return }
-        // Most new rows come last.
-        let index = keys[table].lastIndex { $0 < write.key }.map { $0 + 1 } ?? 0
+        // The search begins at the end, because most new rows come last.
+        var index = keys[table].count
+        while index > 0, keys[table][index - 1] >= write.key { index -= 1 }
         if index < keys[table].count, keys[table][index] == write.key {
             keys[table].remove(at: index)
             Table.all[table].remove(&state, index)
         }
-        let error = write.value.flatMap { Table.all[table].insert(&state, index, write.key, $0) }
-        unusable[write.key] = error
-        if write.value != nil, error == nil { keys[table].insert(write.key, at: index) }
+        unusable[write.key] = nil
+        guard let bytes = write.value else { return }
+        if let error = Table.all[table].insert(&state, index, write.key, bytes) {
+            unusable[write.key] = error
+        } else {
+            keys[table].insert(write.key, at: index)
+        }
     }
 }
 
@@ -128,19 +133,21 @@ private struct Table: Sendable {
         key: (@Sendable (Row) -> String)? = nil,
         check: @escaping @Sendable (Row) -> ValidationError? = { _ in nil }
     ) -> Table {
-        Table(name: name) { old, new in
-            let (old, new) = (old[keyPath: path], new[keyPath: path])
+        Table(name: name) { oldState, newState in
+            let old = oldState[keyPath: path]
+            let new = newState[keyPath: path]
             guard old != new else { return [] }
             func rowKey(_ index: Int, in rows: [Row]) -> String {
                 "\(name)/\(key?(rows[index]) ?? UInt64(index).key)"
             }
-            var left = Dictionary(old.indices.map { (rowKey($0, in: old), $0) }) { $1 }
+            // The old rows that no new row matches are deleted.
+            var unmatched = Dictionary(old.indices.map { (rowKey($0, in: old), $0) }) { $1 }
             let changed = new.indices.compactMap { index -> Write? in
                 let key = rowKey(index, in: new)
-                let isSame = left.removeValue(forKey: key).map { old[$0] == new[index] } ?? false
-                return isSame ? nil : Write(key, new[index].encoded)
+                if let oldIndex = unmatched.removeValue(forKey: key), old[oldIndex] == new[index] { return nil }
+                return Write(key, new[index].encoded)
             }
-            return left.keys.sorted().map { Write($0, nil) } + changed
+            return unmatched.keys.sorted().map { Write($0, nil) } + changed
         } insert: { state, index, storedKey, bytes in
             guard let row = try? Row(decoding: bytes) else { return .unreadable }
             if let key, storedKey != "\(name)/\(key(row))" { return .wrongKey }

@@ -46,7 +46,6 @@ extension Instance {
             instance.stage = .ejected(finding.withoutEngineText)
         }
         return instance
-
     }
 }
 

@@ -12,19 +12,19 @@ extension ReplicatedState {
 
     mutating func apply(_ order: MembersOrder, _ stamp: Stamp) -> OrderRefusal? {
         switch order {
-        case .add(let node): admit(stamp, node)
-        case .remove(let node, _): removeNode(stamp, node)
-        case .promote(let node): setVoter(stamp, node, mayVote: true)
-        case .demote(let node): setVoter(stamp, node, mayVote: false)
-        case .invite(let node, let token): invite(stamp, node, token)
-        case .uninvite(let node): uninvite(stamp, node)
-        case .revoke(let node): revoke(stamp, node)
+        case .add(let node): addNode(node, hasToken: false, stamp)
+        case .remove(let node, _): removeNode(node, stamp)
+        case .promote(let node): setVoter(node, mayVote: true, stamp)
+        case .demote(let node): setVoter(node, mayVote: false, stamp)
+        case .invite(let node, let token): invite(node, token, stamp)
+        case .uninvite(let node): uninvite(node, stamp)
+        case .revoke(let node): revoke(node, stamp)
         // Raft hands over the leadership.
         case .lead: nil
         }
     }
 
-    private mutating func admit(_ stamp: Stamp, _ new: ConfiguredNode, hasToken: Bool = false) -> OrderRefusal? {
+    private mutating func addNode(_ new: ConfiguredNode, hasToken: Bool, _ stamp: Stamp) -> OrderRefusal? {
         if let refusal = reasonNotToAdmit(new, hasToken: hasToken) { return refusal }
         var entry = Roster.Entry(new)
         // A removed node may come back with another key and the secret. A node with a token does not have the secret.
@@ -47,7 +47,7 @@ extension ReplicatedState {
         return member.map { .conflict(new: new, member: $0) }
     }
 
-    private mutating func removeNode(_ stamp: Stamp, _ node: NodeID) -> OrderRefusal? {
+    private mutating func removeNode(_ node: NodeID, _ stamp: Stamp) -> OrderRefusal? {
         guard let entry = roster.entry(of: node) else {
             return roster.knownNode(node) == nil ? notInRoster(node) : .redundant
         }
@@ -58,13 +58,13 @@ extension ReplicatedState {
         return nil
     }
 
-    private mutating func setVoter(_ stamp: Stamp, _ node: NodeID, mayVote: Bool) -> OrderRefusal? {
+    private mutating func setVoter(_ node: NodeID, mayVote: Bool, _ stamp: Stamp) -> OrderRefusal? {
         guard let index = roster.entries.firstIndex(where: { $0.node.node == node }) else {
             return notInRoster(node)
         }
         guard roster.entries[index].mayVote != mayVote else { return .redundant }
-        guard mayVote || roster.entries.contains(where: { $0.mayVote && $0.node.node != node })
-        else { return .lastVoter(node) }
+        let hasOtherVoter = roster.entries.contains { $0.mayVote && $0.node.node != node }
+        guard mayVote || hasOtherVoter else { return .lastVoter(node) }
         roster.serial += 1
         roster.entries[index].mayVote = mayVote
         note(stamp, .voterSet(node, mayVote: mayVote))
@@ -78,7 +78,8 @@ extension ReplicatedState {
     /// continued it without most of its voters.
     public mutating func elected(_ node: NodeID, term: UInt64, unasked: [NodeID] = [], _ stamp: Stamp) {
         guard term > electedTerm else { return }
-        (electedTerm, restartHistory.leader) = (term, node)
+        electedTerm = term
+        restartHistory.leader = node
         if !unasked.isEmpty { self.unasked = unasked.sorted() }
         note(stamp, .elected(node, term: term, unasked: unasked))
     }
@@ -90,6 +91,7 @@ extension ReplicatedState {
         let gone = Set(present).intersection(lost).sorted()
         present = Set(present + new).subtracting(gone).sorted()
         unasked.removeAll(where: new.contains)
+        // The taint of a node that flaps has no end while the node is away. Its time begins when the node is back.
         for node in new + gone where losses(of: node) > 0 {
             taint(node, losses: losses(of: node), at: stamp.time)
         }
@@ -116,8 +118,8 @@ extension ReplicatedState {
         if roster.entries != before { roster.serial += 1 }
     }
 
-    private mutating func invite(_ stamp: Stamp, _ node: ConfiguredNode, _ token: JoinToken) -> OrderRefusal? {
-        if !roster.nodes.contains(node), let refusal = admit(stamp, node, hasToken: true) {
+    private mutating func invite(_ node: ConfiguredNode, _ token: JoinToken, _ stamp: Stamp) -> OrderRefusal? {
+        if !roster.nodes.contains(node), let refusal = addNode(node, hasToken: true, stamp) {
             return refusal
         }
         for index in roster.entries.indices where roster.entries[index].node == node {
@@ -128,8 +130,8 @@ extension ReplicatedState {
         return nil
     }
 
-    /// The token expires. Without a token, the secret of the cluster would admit the node.
-    private mutating func uninvite(_ stamp: Stamp, _ node: NodeID) -> OrderRefusal? {
+    /// The token expires, but stays in the roster. Without a token, the secret of the cluster would admit the node.
+    private mutating func uninvite(_ node: NodeID, _ stamp: Stamp) -> OrderRefusal? {
         guard holds(.members(.uninvite(node))) == nil else { return .redundant }
         for index in roster.entries.indices where roster.entries[index].node.node == node {
             roster.entries[index].credential.token?.expire()
@@ -142,8 +144,8 @@ extension ReplicatedState {
         return nil
     }
 
-    private mutating func revoke(_ stamp: Stamp, _ node: NodeID) -> OrderRefusal? {
-        if roster.contains(node), let refusal = removeNode(stamp, node) { return refusal }
+    private mutating func revoke(_ node: NodeID, _ stamp: Stamp) -> OrderRefusal? {
+        if roster.contains(node), let refusal = removeNode(node, stamp) { return refusal }
         guard let index = roster.departures.firstIndex(where: { $0.node.node == node }) else {
             return notInRoster(node)
         }
@@ -178,9 +180,9 @@ extension ReplicatedState {
         roster.entries.removeAll { $0.node.node == node.node }
         roster.departures.removeAll { $0.node.node == node.node }
         roster.departures.append(departure)
-        if roster.departures.count(where: { !$0.credential.isRevoked }) > Roster.departureLimit,
-            let oldest = roster.departures.firstIndex(where: { !$0.credential.isRevoked })
-        {
+        // A revoked node is never forgotten, because its key must stay refused.
+        let forgettable = roster.departures.indices.filter { !roster.departures[$0].credential.isRevoked }
+        if forgettable.count > Roster.departureLimit, let oldest = forgettable.first {
             roster.departures.remove(at: oldest)
         }
         present.removeAll { $0 == node.node }

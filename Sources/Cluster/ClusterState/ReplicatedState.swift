@@ -1,7 +1,6 @@
 // The agreed state of the cluster, as tables. Only the leader changes it: `reconcile` and the orders of operators make
 // the next state from a copy, and the log carries the rows that differ (Replica.swift). The state contains no
-// observations:
-// nodes report them to the leader, which compares them with this state.
+// observations: nodes report them to the leader, which compares them with this state.
 
 public import Base
 public import Planning
@@ -59,7 +58,8 @@ public struct ReplicatedState: Hashable, Sendable {
 
     /// Whether there is no plan yet and no operator has given an order.
     public var isUntouched: Bool {
-        revision <= 1 && events.allSatisfy { $0.kind.isFrequent || $0.kind == .deployed }
+        guard revision <= 1 else { return false }
+        return events.allSatisfy { $0.kind.isFrequent || $0.kind == .deployed }
     }
 
     // MARK: - Groups and their instances
@@ -67,12 +67,14 @@ public struct ReplicatedState: Hashable, Sendable {
     /// The record of a group; an empty one if the group was never launched.
     public func record(of group: GroupName) -> GroupRecord {
         // A search by index copies only the row that it finds.
-        groups.indices.first { groups[$0].name == group }.map { groups[$0] } ?? GroupRecord(name: group)
+        for index in groups.indices where groups[index].name == group { return groups[index] }
+        return GroupRecord(name: group)
     }
 
     /// Whether the operator wants this group to run.
     public func isWanted(_ group: GroupName) -> Bool {
-        isWanted && !record(of: group).isStoppedByOperator && plan?.contains(group) ?? false
+        guard isWanted, let plan, plan.contains(group) else { return false }
+        return !record(of: group).isStoppedByOperator
     }
 
     public func instance(_ id: InstanceID) -> Instance? {
@@ -84,9 +86,8 @@ public struct ReplicatedState: Hashable, Sendable {
 
     /// The instance of a group that runs and has not retired. A wanted group without one is launched.
     public func current(of group: GroupName) -> Instance? {
-        instances.indices.first { instances[$0].name == group && instances[$0].isCurrent }.map {
-            instances[$0]
-        }
+        let index = instances.indices.first { instances[$0].name == group && instances[$0].isCurrent }
+        return index.map { instances[$0] }
     }
 
     public var current: [Instance] { instances.filter(\.isCurrent) }
@@ -103,7 +104,8 @@ public struct ReplicatedState: Hashable, Sendable {
     /// Whether a group answers requests, through any of its instances.
     public func serves(_ group: GroupName, answers: (Instance) -> Answer) -> Answer {
         let known = instances.filter { $0.name == group && $0.isAdmitted }.map(answers)
-        return known.contains(.yes) ? .yes : known.contains(.unknown) ? .unknown : .no
+        if known.contains(.yes) { return .yes }
+        return known.contains(.unknown) ? .unknown : .no
     }
 
     /// The ranks that the plan assigns to a node, including the router's.
@@ -118,11 +120,14 @@ public struct ReplicatedState: Hashable, Sendable {
     mutating func update(_ group: GroupName, _ change: (inout GroupRecord) -> Void) {
         var record = record(of: group)
         change(&record)
+        invariant(record.name == group, "an update replaced the record of \(group) with that of another group")
         groups.put(record, sortedBy: \.name)
     }
 
     mutating func update(_ id: InstanceID, _ change: (inout Instance) -> Void) {
-        if let index = instances.firstIndex(where: { $0.id == id }) { change(&instances[index]) }
+        guard let index = instances.firstIndex(where: { $0.id == id }) else { return }
+        change(&instances[index])
+        invariant(instances[index].id == id, "an update replaced \(id) with another instance")
     }
 }
 
@@ -145,7 +150,8 @@ public struct Stamp: Hashable, Sendable {
     public let askedBy: Requester?
 
     public init(_ time: WallTime, askedBy: Requester? = nil) {
-        (self.time, self.askedBy) = (time, askedBy)
+        self.time = time
+        self.askedBy = askedBy
     }
 }
 

@@ -90,7 +90,8 @@ public struct RepairTally: Hashable, Sendable {
     }
 
     public func ends(by kind: EndCause.Kind) -> Int {
-        EndCause.Kind.allCases.firstIndex(of: kind).map { $0 < ends.count ? ends[$0] : 0 } ?? 0
+        guard let index = EndCause.Kind.allCases.firstIndex(of: kind), index < ends.count else { return 0 }
+        return ends[index]
     }
 
     mutating func count(_ kind: EndCause.Kind) {
@@ -141,7 +142,7 @@ public struct RestartHistory: Hashable, Sendable {
             tally.count(record.kind)
             switch record.kind {
             case .failure where hasServed, .nodeLost where hasServed:
-                tally.outageSince = tally.outageSince ?? record.failedAt ?? record.detectedAt
+                if tally.outageSince == nil { tally.outageSince = record.failedAt ?? record.detectedAt }
             case .byOperator: tally.outageSince = nil
             case .failure, .nodeLost, .planChanged, .dependency: break
             }
@@ -188,7 +189,8 @@ public struct RestartHistory: Hashable, Sendable {
     mutating func diagnosed(_ group: GroupName, _ generation: Generation, _ diagnosis: FailureDiagnosis) {
         changeLast(of: group) { record in
             guard record.ended == generation else { return }
-            (record.failure, record.die) = (diagnosis.kind, diagnosis.die)
+            record.failure = diagnosis.kind
+            record.die = diagnosis.die
         }
     }
 

@@ -77,6 +77,7 @@ extension ReplicatedState {
             $0.isProven && $0.number < wanted.number && !isFallback($0)
         }
         if case .undo = wanted.author {
+            // `wanted` is a rollback itself. A second rollback to the same deployment would change nothing.
             served.removeAll {
                 $0.deployment.keepingKey(of: wanted.deployment) == wanted.deployment
             }
@@ -84,12 +85,16 @@ extension ReplicatedState {
         return served.last { $0.rightAnswers != nil } ?? served.last
     }
 
+    /// The revisions that the history keeps even if no instance runs them. 0 stands for none.
     private var neededRevisions: [UInt64] {
         [revision, provenRevision, wantedRevision?.number ?? 0, lastGood?.number ?? 0]
     }
 
     /// Whether the revision in force is a fallback.
-    public var isFallback: Bool { revisions.last.map(isFallback) == true }
+    public var isFallback: Bool {
+        guard let last = revisions.last else { return false }
+        return isFallback(last)
+    }
 
     func isFallback(_ revision: Revision) -> Bool {
         if case .fallback = origin(of: revision) { true } else { false }
@@ -97,13 +102,11 @@ extension ReplicatedState {
 
     /// The author. A rollback of 2.0.0 may have restored a fallback, and then counts as that one.
     private func origin(of revision: Revision) -> Revision.Author {
-        guard case .undo(let failed, _, _) = revision.author,
-            let restored = revisions.last(where: {
-                $0.number < failed && $0.deployment == revision.deployment
-            }),
-            restored.number < revision.number, restored.isProven,
-            case .fallback(let wanted) = origin(of: restored)
-        else { return revision.author }
+        guard case .undo(let failed, _, _) = revision.author else { return revision.author }
+        let restored = revisions.last { $0.number < failed && $0.deployment == revision.deployment }
+        // `restored` must be older than `revision`, so that the recursion ends.
+        guard let restored, restored.number < revision.number, restored.isProven else { return revision.author }
+        guard case .fallback(let wanted) = origin(of: restored) else { return revision.author }
         return .fallback(of: wanted)
     }
 
@@ -119,7 +122,7 @@ extension ReplicatedState {
             let answers = last.rightAnswers
         else { return nil }
         if last.deployment.modelPath == deployment(ofRevision: number)?.modelPath { return answers }
-        return zip(answers, TestQuestion.all).map { $0 == $1.knownAnswer ? $0 : [] }
+        return zip(answers, TestQuestion.all).map { answer, question in answer == question.knownAnswer ? answer : [] }
     }
 
     /// The newest revision that has served with all its roles. 0 if there is none.
@@ -169,18 +172,16 @@ extension ReplicatedState {
     /// Whether the launch of a group under the revision in force has ever served, or is the cluster's own choice.
     func hasServed(_ group: GroupName) -> Bool {
         if provenRevision == revision || isOwnRevision { return true }
-        if instances.contains(where: {
-            $0.takesTraffic && $0.revision == revision && $0.role == group.role
-        }) {
-            return true
-        }
+        let roleServes = instances.contains { $0.takesTraffic && $0.revision == revision && $0.role == group.role }
+        if roleServes { return true }
         guard let planned = plan?.group(group) else { return provenRevision > 0 }
         return revisions.contains { $0.isProven && $0.deployment.runsTheSame(planned) }
     }
 
     /// Whether the revision in force launches a group differently than the proven one.
     func isChanged(_ group: Assignment) -> Bool {
-        provenRevision != revision && deployment(ofRevision: provenRevision).map { !$0.runsTheSame(group) } ?? false
+        guard provenRevision != revision, let proven = deployment(ofRevision: provenRevision) else { return false }
+        return !proven.runsTheSame(group)
     }
 
     // MARK: - New revisions
@@ -202,10 +203,11 @@ extension ReplicatedState {
         // A change of the policy launches nothing, so a rollout that is under way keeps its strategy.
         var old = deployment
         old?.policy = new.policy
-        let continues = old == new && provenRevision != revision && !wanted.isAtOnce
+        let changesOnlyPolicy = old == new
+        let keepsStrategy = changesOnlyPolicy && provenRevision != revision && !wanted.isAtOnce
         let fallback = keepsFallback(new) ? deployment?.profile : nil
         markFailingGroups()
-        add(new, by: .order(stamp.askedBy), continues ? strategy : wanted, stamp)
+        add(new, by: .order(stamp.askedBy), keepsStrategy ? strategy : wanted, stamp)
         forgetStops(outside: new)
         reviveAll()
         stay(on: fallback, stamp)
@@ -213,7 +215,8 @@ extension ReplicatedState {
     }
 
     mutating func add(_ new: Deployment, by author: Revision.Author, _ strategy: Strategy, _ stamp: Stamp) {
-        let (number, name) = (revision + 1, new.profile.name)
+        let number = revision + 1
+        let name = new.profile.name
         let event: ClusterEvent.Content =
             switch author {
             case .undo(let failed, let id, let reason):
@@ -230,6 +233,7 @@ extension ReplicatedState {
             Revision(number: number, time: stamp.time, author: author, deployment: new, strategy: strategy))
         note(stamp, event)
         trimHistory()
+        invariant(revision == number, "the history dropped revision \(number), which is in force")
     }
 
     /// A group that is added again later is a new group, so the operator's stop ends with the old one.

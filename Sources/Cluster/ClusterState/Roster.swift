@@ -60,7 +60,6 @@ public struct Roster: Hashable, Sendable {
     public internal(set) var departures: [Departure] = []
 
     public static let departureLimit = 32
-
 }
 
 extension Roster {
@@ -85,7 +84,6 @@ extension Roster {
         let all = entries.map { ($0.node.node, $0.credential) } + departures.map { ($0.node.node, $0.credential) }
         return Dictionary(all.filter { $0.1 != Credential() }) { first, _ in first }
     }
-
 }
 
 /// An operator's order to change the nodes of the cluster.

@@ -12,7 +12,8 @@ public struct RoleCount: Hashable, Sendable {
     public static let range = 1...256
 
     public init(_ role: Role, groups: Int) {
-        (self.role, self.groups) = (role, groups)
+        self.role = role
+        self.groups = groups
     }
 }
 
@@ -28,7 +29,8 @@ extension ReplicatedState {
     public func refusal(toScale counts: [RoleCount]) -> OrderRefusal? {
         if isFallback, let wanted = wantedRevision { return .fallbackRuns(wanted: wanted.number) }
         let roles = deployment?.profile.counts.map(\.role) ?? []
-        return counts.first { !roles.contains($0.role) }.map { .unknownRole($0.role, known: roles) }
+        guard let unknown = counts.first(where: { !roles.contains($0.role) }) else { return nil }
+        return .unknownRole(unknown.role, known: roles)
     }
 
     mutating func scale(_ counts: [RoleCount], _ strategy: Strategy, _ stamp: Stamp) -> OrderRefusal? {

@@ -15,7 +15,11 @@ public struct Service: Hashable, Sendable {
         case notServing = "not-serving"
 
         public func isWorse(than other: Level) -> Bool {
-            self != other && (self == .notServing || other == .full)
+            switch self {
+            case .full: false
+            case .reduced: other == .full
+            case .notServing: other != .notServing
+            }
         }
     }
 
@@ -52,7 +56,9 @@ public struct RoleCapacity: Codable, Hashable, Sendable {
     public let wanted: Int
 
     public init(_ role: Role, serving: Int, wanted: Int) {
-        (self.role, self.serving, self.wanted) = (role, serving, wanted)
+        self.role = role
+        self.serving = serving
+        self.wanted = wanted
     }
 }
 
@@ -91,7 +97,7 @@ public struct ServiceRecord: Hashable, Sendable {
         return .milliseconds(record.downtimes.filter { $0.cause == cause }.reduce(0) { $0 &+ $1.milliseconds })
     }
 
-    /// Adds the current outage to its days, and drops all other days than the last ones.
+    /// Adds the current outage to its days, and keeps only the last ``days``.
     fileprivate mutating func count(until end: WallTime) {
         // The limits keep the arithmetic safe for any clock.
         let end = min(max(end.millisecondsSinceEpoch, 0), .max / 2)
@@ -117,11 +123,15 @@ extension ReplicatedState {
     /// How long the next load of a group will take: as long as its last one, or else as the longest last load of its
     /// role. Nil if no load was measured.
     public func expectedLoad(of group: GroupName) -> Duration? {
-        record(of: group).lastLoad ?? groups.filter { $0.name.role == group.role }.compactMap(\.lastLoad).max()
+        if let ownLoad = record(of: group).lastLoad { return ownLoad }
+        return groups.filter { $0.name.role == group.role }.compactMap(\.lastLoad).max()
     }
 
     public mutating func countFailedRequests(_ count: UInt64) {
-        service.failedRequests = min(service.failedRequests, 1 << 52) + min(count, 1 << 32)
+        // The limits keep the sum from overflowing, whatever a node reports.
+        let totalLimit: UInt64 = 1 << 52
+        let reportLimit: UInt64 = 1 << 32
+        service.failedRequests = min(service.failedRequests, totalLimit) + min(count, reportLimit)
     }
 
     /// Records another level or cause. Only another level is an event.
@@ -133,7 +143,8 @@ extension ReplicatedState {
         let lasted = RestartRecord.time(from: service.since, to: time)
         service.count(until: time)
         if new.level != service.current?.level { service.since = time }
-        (service.current, service.causeSince) = (new, time)
+        service.current = new
+        service.causeSince = time
         guard new.level != old else { return }
         if old == .notServing { note(stamp, .serving(after: lasted)) }
         switch new.level {

@@ -24,14 +24,16 @@ extension ReplicatedState {
 
     /// Whether the plan has a rank with that short name.
     public func plansShard(_ name: String) -> Bool {
-        plan?.groups.contains { $0.rank(of: name) != nil } ?? false
+        guard let plan else { return false }
+        return plan.groups.contains { $0.rank(of: name) != nil }
     }
 
     /// The group of a rank or a shard with that name, if the plan no longer has the group and its processes are gone.
     public func removedGroup(of name: String) -> GroupName? {
         let group = GroupName(String(name.prefix { $0 != "/" && $0 != "." }))
-        let runs = instances.contains { $0.name == group && ($0.isRunning || $0.isRetired) }
-        return group.role != nil && plan?.contains(group) == false && !runs ? group : nil
+        guard group.role != nil, let plan, !plan.contains(group) else { return nil }
+        let mayHaveProcesses = instances.contains { $0.name == group && $0.mayHaveProcesses }
+        return mayHaveProcesses ? nil : group
     }
 
     /// The short names of all ranks of the plan.
@@ -44,7 +46,8 @@ extension ReplicatedState {
     /// The node on which the rank was launched. The name may be short or complete.
     public func nodeOfShard(_ name: String) -> NodeID? {
         guard let shard = newestShard(name) ?? ShardID(directoryName: name) else { return nil }
-        let nodes = instance(shard.id)?.nodes ?? recordedNodes(of: shard.id) ?? latest(of: shard.group)?.nodes ?? []
+        let launchedOn = instance(shard.id)?.nodes ?? recordedNodes(of: shard.id)
+        guard let nodes = launchedOn ?? latest(of: shard.group)?.nodes else { return nil }
         return nodes.indices.contains(shard.rank.value) ? nodes[shard.rank.value] : nil
     }
 

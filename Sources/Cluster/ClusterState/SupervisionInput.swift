@@ -1,4 +1,4 @@
-// What the verdicts of `Supervision` must know of the agreed state.
+// What the machines of `Supervision` must know of the agreed state.
 
 public import Base
 import Planning
@@ -28,16 +28,17 @@ extension ReplicatedState {
         return view
     }
 
-    /// Whether a group of another role waits for a silent node. A group that outlasts that wait works without the
-    /// agent.
+    /// Whether a group of another role waits for a silent node. A group that still runs after twice its `patience`
+    /// works without the agent of that node, so it no longer counts.
     public func isPartnerSilent(of instance: Instance, _ absences: [NodeID: Absence]) -> Bool {
         guard instance.role.isEngine else { return false }
         return absences.contains { node, absence in
-            !absence.hostAnswers
-                && running.contains {
-                    ![instance.role, .router].contains($0.role) && $0.has(node)
-                        && absence.duration < patience(of: $0.name) * 2
-                }
+            guard !absence.hostAnswers else { return false }
+            return running.contains { other in
+                let isPartner = other.role != instance.role && other.role != .router
+                guard isPartner, other.has(node) else { return false }
+                return absence.duration < patience(of: other.name) * 2
+            }
         }
     }
 
@@ -50,9 +51,8 @@ extension ReplicatedState {
         engine.hasRandomWeights = deployment(ofRevision: instance.revision)?.policy.hasRandomWeights ?? false
         engine.isTestable = answers != nil
         // A changed engine gets requests before its test if nothing else serves. It must pass all the same.
-        let isUntried =
-            engine.isTestable && instance.role.isEngine && !instance.hasPassed
-            && isOnTrial(instance.assignment)
+        let lacksTest = engine.isTestable && instance.role.isEngine && !instance.hasPassed
+        let isUntried = lacksTest && isOnTrial(instance.assignment)
         engine.awaitsTest = instance.isPending || instance.isEjected || isUntried
         return engine
     }

@@ -103,27 +103,30 @@ public struct Taint: Codable, Hashable, Sendable {
         if case .impaired(let found) = cause { found } else { nil }
     }
 
+    private var hasSeriousFinding: Bool { [.unfit, .fault].contains(nodeFinding?.level) }
+
     /// Whether a group had better borrow nodes, or fall back, than start on the node.
-    var isAvoided: Bool { isSuspicion || [.unfit, .fault].contains(nodeFinding?.level) }
+    var isAvoided: Bool { isSuspicion || hasSeriousFinding }
 
     /// Whether it is known that no engine can start on the node.
     var isProof: Bool {
         if case .gate(let group, _, .error) = cause { return group.role?.isEngine ?? false }
-        return [.unfit, .fault].contains(nodeFinding?.level)
+        return hasSeriousFinding
     }
 
-    /// Whether a free node is better, and nothing more follows.
+    /// Whether the taint only makes a group prefer a free node. No group borrows or falls back for it.
     var isRisk: Bool {
-        if case .gate(_, _, .risk) = cause {
-            true
-        } else {
-            [.risk, .passingFault].contains(nodeFinding?.level)
-        }
+        if case .gate(_, _, .risk) = cause { return true }
+        return [.risk, .passingFault].contains(nodeFinding?.level)
     }
 
-    /// Whether it has not expired, or not for longer than `margin`. The clock of a new leader may be behind.
+    /// Whether it has not expired, or not for longer than `margin`.
     public func isInForce(at time: WallTime, margin: Duration = .zero) -> Bool {
-        until.map { max(time - since, since - time) < $0 - since + margin } ?? true
+        guard let until else { return true }
+        // The clock of a new leader may be behind `since`. The absolute difference limits the taint then too.
+        let age = max(time - since, since - time)
+        let lifetime = until - since
+        return age < lifetime + margin
     }
 }
 
@@ -141,9 +144,7 @@ extension ReplicatedState {
     /// The first rank of a group whose node has a serious fault.
     func faultyRank(of group: Assignment) -> RankPlace? {
         guard !taints.isEmpty, group.role.isEngine else { return nil }
-        return group.nodes.firstIndex { nodeFinding(of: $0)?.level == .fault }.map {
-            RankPlace(NodeRank($0), on: group.ranks[$0].node)
-        }
+        return group.firstPlace { nodeFinding(of: $0)?.level == .fault }
     }
 
     func order(for node: NodeID) -> (cordon: Cordon, strategy: Strategy)? {
@@ -156,8 +157,9 @@ extension ReplicatedState {
     /// The first rank of a group whose node has a cordon of this kind or a stronger one.
     public func cordonedRank(of group: Assignment, _ kind: Cordon) -> RankPlace? {
         guard !taints.isEmpty else { return nil }
-        return group.ranks.firstIndex { cordon(of: $0.node).map { $0 >= kind } ?? false }.map {
-            RankPlace(NodeRank($0), on: group.ranks[$0].node)
+        return group.firstPlace { node in
+            guard let ordered = cordon(of: node) else { return false }
+            return ordered >= kind
         }
     }
 
@@ -180,8 +182,13 @@ extension ReplicatedState {
 
     // MARK: - Suspects
 
-    /// The taint of a suspect doubles its time so often.
+    /// How often the time of a `failures` taint may double.
     private static let repeatLimit = 4
+
+    private static func suspicionTime(repeats: Int) -> Duration {
+        invariant((0...repeatLimit).contains(repeats), "the time of a taint cannot double \(repeats) times")
+        return FailureSeries.memory * (1 << repeats)
+    }
 
     /// Sets or renews the taint of a suspect. It lasts twice as long each time that it returns.
     mutating func suspect(_ node: NodeID, of group: GroupName, at time: WallTime) {
@@ -192,10 +199,10 @@ extension ReplicatedState {
             repeats = old.isInForce(at: time) ? earlier : min(earlier + 1, Self.repeatLimit)
             taints.removeAll { $0 == old }
         }
-        taint(node, .failures(of: group), at: time, for: FailureSeries.memory * (1 << repeats), repeats: repeats)
+        taint(node, .failures(of: group), at: time, for: Self.suspicionTime(repeats: repeats), repeats: repeats)
     }
 
-    /// An expired taint stays, because it makes the next one longer.
+    /// Removes the selected `failures` taints. An expired one stays, because it makes the next one longer.
     mutating func removeSuspicions(at time: WallTime, where isSelected: (Taint) -> Bool) {
         taints.removeAll {
             guard case .failures = $0.cause else { return false }
@@ -205,10 +212,13 @@ extension ReplicatedState {
 
     // MARK: - Nodes that flap
 
+    /// Keeps the count of a `losses` taint from overflowing.
+    private static let lossCountLimit = 100
+
     /// The length of the node's series of losses. It is kept for a while after the taint has expired.
     func losses(of node: NodeID) -> Int {
         for taint in taints where taint.node == node {
-            if case .losses(let count) = taint.cause { return min(count, 100) }
+            if case .losses(let count) = taint.cause { return min(count, Self.lossCountLimit) }
         }
         return 0
     }
@@ -226,10 +236,18 @@ extension ReplicatedState {
             switch taint.cause {
             case .losses: !taint.isInForce(at: time, margin: memory)
             case .failures:
-                !taint.isInForce(at: time, margin: FailureSeries.memory * (1 << Self.repeatLimit))
+                !taint.isInForce(at: time, margin: Self.suspicionTime(repeats: Self.repeatLimit))
             default: !taint.isInForce(at: time)
             }
         }
         if taints.contains(where: isOver) { taints.removeAll(where: isOver) }
+    }
+}
+
+extension Assignment {
+    /// The first rank whose node is selected.
+    fileprivate func firstPlace(where isSelected: (NodeID) -> Bool) -> RankPlace? {
+        guard let index = ranks.firstIndex(where: { isSelected($0.node) }) else { return nil }
+        return RankPlace(NodeRank(index), on: ranks[index].node)
     }
 }

@@ -37,8 +37,11 @@ extension Order {
 
 extension GroupRecord {
     var validationError: ValidationError? {
-        let counts = [series.count, series.failedStarts].map { UInt64(truncatingIfNeeded: $0) }
-        return name.validationError ?? counterError(generation.value, lastGeneration.value, counts[0], counts[1])
+        if let error = name.validationError { return error }
+        // A negative count becomes a huge one, so it is refused too.
+        let seriesCount = UInt64(truncatingIfNeeded: series.count)
+        let failedStarts = UInt64(truncatingIfNeeded: series.failedStarts)
+        return counterError(generation.value, lastGeneration.value, seriesCount, failedStarts)
     }
 }
 
@@ -53,8 +56,9 @@ extension Plan {
     public var validationError: ValidationError? {
         let names = groups.map(\.name) + unplaced.map(\.name)
         guard Set(names).count == names.count else { return .duplicateGroup }
-        return counterError(epoch.value) ?? groups.firstError(\.validationError)
-            ?? (names + groups.flatMap(\.needs)).firstError(\.validationError)
+        if let error = counterError(epoch.value) { return error }
+        if let error = groups.firstError(\.validationError) { return error }
+        return (names + groups.flatMap(\.needs)).firstError(\.validationError)
     }
 }
 
@@ -79,8 +83,10 @@ extension ConfiguredNode {
 }
 
 private func addressError(_ text: String) -> ValidationError? {
-    let isNumeric = text.allSatisfy { $0.isASCII && $0.isHexDigit || $0 == "." || $0 == ":" }
-    return isNumeric && text.contains { !$0.isHexDigit } && !text.contains("..") ? nil : .invalidAddress
+    let separators: [Character] = Array(text).filter { !($0.isASCII && $0.isHexDigit) }
+    let isNumeric = separators.allSatisfy { $0 == "." || $0 == ":" }
+    guard isNumeric, !separators.isEmpty, !text.contains("..") else { return .invalidAddress }
+    return nil
 }
 
 extension Array {

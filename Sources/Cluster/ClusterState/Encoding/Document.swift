@@ -62,6 +62,13 @@ extension JSONValue {
     }
 }
 
+/// The first item of a CBOR array says which kind of JSON value the other items are.
+private enum DocumentTag {
+    static let number: UInt64 = 1
+    static let array: UInt64 = 2
+    static let object: UInt64 = 3
+}
+
 extension CBORValue {
     fileprivate init(_ tree: JSONValue) {
         switch tree {
@@ -71,10 +78,10 @@ extension CBORValue {
         case .integer(let value):
             self = value < 0 ? .negative(UInt64(-1 - value)) : .unsigned(UInt64(value))
         case .number(let value):
-            self = value.isFinite ? .array([.unsigned(1), .unsigned(value.bitPattern)]) : .null
-        case .array(let elements): self = .array([.unsigned(2)] + elements.map(Self.init))
+            self = value.isFinite ? .array([.unsigned(DocumentTag.number), .unsigned(value.bitPattern)]) : .null
+        case .array(let elements): self = .array([.unsigned(DocumentTag.array)] + elements.map(Self.init))
         case .object(let members):
-            self = .array([.unsigned(3)] + members.flatMap { [.text($0.name), Self($0.value)] })
+            self = .array([.unsigned(DocumentTag.object)] + members.flatMap { [.text($0.name), Self($0.value)] })
         }
     }
 }
@@ -93,7 +100,7 @@ extension JSONValue {
     }
 
     private init?(choice items: [CBORValue]) {
-        if items.count == 2, items[0] == .unsigned(1), case .unsigned(let bits) = items[1] {
+        if items.count == 2, items[0] == .unsigned(DocumentTag.number), case .unsigned(let bits) = items[1] {
             guard Double(bitPattern: bits).isFinite else { return nil }
             self = .number(Double(bitPattern: bits))
             return
@@ -101,8 +108,8 @@ extension JSONValue {
         let values = items.dropFirst().compactMap { JSONValue($0) }
         guard values.count == items.count - 1 else { return nil }
         switch items[0] {
-        case .unsigned(2): self = .array(values)
-        case .unsigned(3):
+        case .unsigned(DocumentTag.array): self = .array(values)
+        case .unsigned(DocumentTag.object):
             let members = stride(from: 1, to: values.count, by: 2).compactMap { index in
                 values[index - 1].stringValue.map { Member($0, values[index]) }
             }

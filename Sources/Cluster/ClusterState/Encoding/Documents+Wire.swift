@@ -39,11 +39,10 @@ extension GroupReason: WireDocument {
 
 extension CanaryCall: WireDocument {
     public var validated: CanaryCall? {
-        let isValid =
-            TestQuestion.all.indices.contains(question) && slot >= 0
-            && repetitions.map(TestQuestion.repetitionRange.contains) != false
-            && (Self.readingGap...Self.longestWait).contains(wait)
-        return isValid ? self : nil
+        guard TestQuestion.all.indices.contains(question), slot >= 0 else { return nil }
+        if let repetitions, !TestQuestion.repetitionRange.contains(repetitions) { return nil }
+        guard (Self.readingGap...Self.longestWait).contains(wait) else { return nil }
+        return self
     }
 }
 

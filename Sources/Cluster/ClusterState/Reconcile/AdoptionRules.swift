@@ -8,16 +8,21 @@ import Supervision
 
 struct AdoptionRules: Rules {
     let situation: Situation
-
-    init(_ situation: Situation) { self.situation = situation }
+    let isPlanCurrent: Bool
 
     func adoptOrphans(_ next: inout ReplicatedState) {
+        // A node that is in reach will soon report, and may have more ranks.
+        let hasAllReports = seen.unreported.allSatisfy { seen.absences[$0] != nil }
         for orphan in seen.orphans {
-            let (id, wait) = (orphan.id, wait(for: orphan))
-            situation.decision.waits[id.group] = Wait(.waiting, .waits(.lostLaunch(id.group, id.generation, wait)))
-            guard wait == .number || wait == .agreement, seen.unreported.allSatisfy({ seen.absences[$0] != nil })
-            else { continue }
-            next.adopt(id, wait == .number ? nil : assignment(of: orphan), of: orphan.cluster, stamp)
+            let id = orphan.id
+            let awaited = wait(for: orphan)
+            situation.waits[id.group] = Wait(.waiting, .waits(.lostLaunch(id.group, id.generation, awaited)))
+            guard hasAllReports else { continue }
+            switch awaited {
+            case .number: next.adopt(id, nil, of: orphan.cluster, stamp)
+            case .agreement: next.adopt(id, assignment(of: orphan), of: orphan.cluster, stamp)
+            case .firstPlan, .startOrder, .holders, .storeOwner, .placement: break
+            }
         }
     }
 
@@ -29,15 +34,20 @@ struct AdoptionRules: Rules {
             return .startOrder
         }
         let role = plan.wanted.first { $0.name == name }?.role
-        let size = role.map { deployment.profile.role($0)?.nodes ?? 1 }
-        let isWhole = size.map { (0..<$0).allSatisfy { orphan.holders[NodeRank($0)] != nil } } ?? false
+        let isWhole = hasAllRanks(orphan, as: role)
         guard isWhole || orphan.silent.isEmpty else { return .holders(orphan.silent) }
         if let owner = plan.storeOwner, owner != name, plan.group(name)?.store != nil, mayHaveOrphan(owner) {
             return .storeOwner(owner)
         }
         // The next plan places an engine where it runs. It does the same for a router if the node may keep it.
-        let isMisplaced = isWhole && assignment(of: orphan) == nil && role?.isEngine ?? false
-        return isMisplaced || !situation.isPlanCurrent ? .placement : .agreement
+        let isMisplaced = isWhole && assignment(of: orphan) == nil && role?.isEngine == true
+        return isMisplaced || !isPlanCurrent ? .placement : .agreement
+    }
+
+    private func hasAllRanks(_ orphan: Orphan, as role: Role?) -> Bool {
+        guard let role else { return false }
+        let size = deployment.profile.role(role)?.nodes ?? 1
+        return (0..<size).allSatisfy { orphan.holders[NodeRank($0)] != nil }
     }
 
     /// The planned group, if all its ranks run where the plan has them.
@@ -49,12 +59,11 @@ struct AdoptionRules: Rules {
 
     /// Whether a group has an orphan, or may have one on a host whose agent has not reported yet.
     private func mayHaveOrphan(_ name: GroupName) -> Bool {
-        hasOrphan(name)
-            || state.record(of: name).generation == .none
-                && seen.unreported.contains { node in
-                    seen.absences[node].map {
-                        $0.hostAnswers && $0.duration < GroupWait.adoptionLimit
-                    } ?? true
-                }
+        if hasOrphan(name) { return true }
+        guard state.record(of: name).generation == .none else { return false }
+        return seen.unreported.contains { node in
+            guard let absence = seen.absences[node] else { return true }
+            return absence.hostAnswers && absence.duration < GroupWait.adoptionLimit
+        }
     }
 }

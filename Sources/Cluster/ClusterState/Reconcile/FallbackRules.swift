@@ -8,12 +8,14 @@ import Supervision
 
 struct FallbackRules: Rules {
     let situation: Situation
+    let isPlanCurrent: Bool
 
-    init(_ situation: Situation) { self.situation = situation }
+    /// The longest wait for an unfit node. It must end before `TaintRules` renews the taint after five minutes.
+    private static let healingLimit = Duration.seconds(240)
 
     /// Nil if there is nothing to choose, or if the plan must change first.
     private var wanted: Deployment? {
-        guard situation.isPlanCurrent, seen.orphans.isEmpty,
+        guard isPlanCurrent, seen.orphans.isEmpty,
             let wanted = state.wantedRevision?.deployment, !wanted.fallbacks.isEmpty
         else { return nil }
         return wanted
@@ -21,8 +23,10 @@ struct FallbackRules: Rules {
 
     /// Whether each role gets a group on nodes that can start one.
     private func fits(_ variant: Deployment) -> Bool {
-        let candidates = situation.nodes.candidates().excluding(fromPenalty: Candidate.unfitPenalty).map {
-            seen.absences[$0.node] != nil && !state.runsEngine(on: $0.node) ? $0.with(.unusable) : $0
+        let fitNodes = situation.nodes.candidates().excluding(fromPenalty: Candidate.unfitPenalty)
+        let candidates = fitNodes.map { candidate -> Candidate in
+            let isLost = seen.absences[candidate.node] != nil && !state.runsEngine(on: candidate.node)
+            return isLost ? candidate.with(.unusable) : candidate
         }
         let holdings = situation.nodes.holdings(on: candidates)
         let plan = situation.schedule(variant, on: candidates, keeping: holdings)
@@ -35,12 +39,11 @@ struct FallbackRules: Rules {
     func fallBack(_ next: inout ReplicatedState) {
         guard let wanted else { return }
         let serving = state.isFallback ? nil : state.servingFallback
+        let isReturn = serving != nil
         // The nodes of a retired instance become free when it gets no more requests.
-        guard serving != nil || !state.isServing && !state.workers.contains(where: \.isRetired),
-            deployment.profile.roles.contains(where: {
-                cannotRun($0.role, isReturn: serving != nil)
-            })
-        else { return }
+        let isDown = !state.isServing && !state.workers.contains(where: \.isRetired)
+        guard isReturn || isDown else { return }
+        guard roles.contains(where: { role in cannotRun(role, isReturn: isReturn) }) else { return }
         let variants = wanted.variants
         let index = variants.firstIndex(of: deployment) ?? 0
         let others = variants[(index + 1)...] + variants[..<index]
@@ -52,16 +55,16 @@ struct FallbackRules: Rules {
     /// `isReturn`: a fallback still serves, so one failure is enough.
     private func cannotRun(_ role: Role, isReturn: Bool) -> Bool {
         let runs = state.current.contains {
-            $0.role == role && (!isReturn || $0.revision == state.revision)
+            let isOfFallback = isReturn && $0.revision != state.revision
+            return $0.role == role && !isOfFallback
         }
         // A new cluster waits for its nodes.
         let hasBegun = state.provenRevision > 0 || state.isFallback || state.instances.contains { $0.role == role }
         guard let plan = state.plan, !runs, hasBegun else { return false }
         // After a power cut, the nodes do not all boot at the same time.
         let grace = max(timing.planGrace, state.patience(of: role.group(0)))
-        guard seen.hasSurvivor || isReturn || situation.hasPassed(grace, seen.leadsFor) else {
-            return false
-        }
+        let mayFollowPowerCut = !seen.hasSurvivor && !isReturn
+        if mayFollowPowerCut, !situation.hasPassed(grace, seen.leadsFor) { return false }
         if situation.nodes.holdings.missingRoles(in: plan, of: deployment.profile).contains(role) {
             return true
         }
@@ -80,16 +83,17 @@ struct FallbackRules: Rules {
     private func hasNoRepairLeft(_ group: Assignment) -> Bool {
         if let taint = unfitNode(of: group) {
             if taint.nodeFinding != nil { return true }
-            // The node may heal, and a fallback ends the other groups. The gate renews its taint after five minutes.
-            return situation.hasCome(taint.since + min(state.patience(of: group.name), .seconds(240)))
+            // The node may heal, and a fallback ends the other groups.
+            return situation.hasCome(taint.since + min(state.patience(of: group.name), Self.healingLimit))
         }
         // By then, each node has had its turn to be replaced.
         let limit = timing.obstacleLimit * (group.nodes.count + 2)
-        let isBlocked = seen[group.name].gate.examination?.blockedFor.values.contains { $0 >= limit } ?? false
-        let isBudgetUsed =
-            state.hasFailed(group.name)
-            && state.record(of: group.name).series.count >= timing.restartBudget
-        return (isBlocked || isBudgetUsed) && state.hasServed(group.name)
+        let blockedFor = seen[group.name].gate.examination?.blockedFor ?? [:]
+        let isBlocked = blockedFor.values.contains { $0 >= limit }
+        let failures = state.record(of: group.name).series.count
+        let isBudgetUsed = state.hasFailed(group.name) && failures >= timing.restartBudget
+        guard isBlocked || isBudgetUsed else { return false }
+        return state.hasServed(group.name)
     }
 
     // MARK: - The return
@@ -101,14 +105,17 @@ struct FallbackRules: Rules {
         let isStarted = deployment.profile.roles.allSatisfy {
             (0..<$0.groups).map($0.role.group).contains(where: state.isWanted)
         }
-        // The clock of a new leader may be behind.
-        let since = min(state.fallback.fitsSince ?? stamp.time, stamp.time)
-        next.fallback.fitsSince = isAllowed && isStarted && fits(wanted) ? since : nil
+        guard isAllowed, isStarted, fits(wanted) else {
+            next.fallback.fitsSince = nil
+            return
+        }
+        // The clock of a new leader may be behind `fitsSince`.
+        next.fallback.fitsSince = min(state.fallback.fitsSince ?? stamp.time, stamp.time)
     }
 
     func returnToWanted(_ next: inout ReplicatedState) {
         guard let times = state.returnTimes, let wanted, !seen.isPreview else { return }
-        if isLoadDue || state.isServing && isTimeToReturn(to: wanted, times) {
+        if isLoadDue || isTimeToReturn(to: wanted, times) {
             next.switchOver(to: wanted, stamp)
         }
     }
@@ -123,21 +130,23 @@ struct FallbackRules: Rules {
 
     /// Whether a role of the fallback must load. A fallback that runs for failures first gets its own attempts.
     private var isLoadDue: Bool {
-        (state.provenRevision == state.revision || areNodesBack && !state.isServing)
-            && deployment.profile.roles.contains { role in
-                !state.running.contains { $0.role == role.role && $0.stage != .withdrawn }
-                    && !state.retired.contains { $0.role == role.role }
-            }
+        let isProven = state.provenRevision == state.revision
+        let isNeedless = areNodesBack && !state.isServing
+        guard isProven || isNeedless else { return false }
+        return roles.contains { role in
+            let runs = state.running.contains { $0.role == role && $0.stage != .withdrawn }
+            let isBeingReplaced = state.retired.contains { $0.role == role }
+            return !runs && !isBeingReplaced
+        }
     }
 
     private func isTimeToReturn(to wanted: Deployment, _ times: ReturnTimes) -> Bool {
+        guard state.isServing else { return false }
         if situation.hasCome(times.latest) { return true }
         if situation.hasCome(times.earliest), seen.isIdle { return true }
         guard situation.hasCome(times.withoutInterruption) else { return false }
         // Routers cannot change between mixed and separate roles while they run.
-        guard wanted.profile.roles.map(\.role) == deployment.profile.roles.map(\.role) else {
-            return false
-        }
+        guard wanted.profile.roles.map(\.role) == roles else { return false }
         return !Preview(of: [.apply(wanted)], in: situation.nodes).interrupts
     }
 }
@@ -147,7 +156,7 @@ extension Rules {
     func hasUnfitNode(_ group: Assignment) -> Bool { unfitNode(of: group) != nil }
 
     fileprivate func unfitNode(of group: Assignment) -> Taint? {
-        let obstacles = seen[group.name].gate.examination?.obstacles ?? []
+        let obstacles = seen[group.name].gate.obstacles
         return state.taints.first { taint in
             guard taint.isProof, group.rank(of: taint.node) != nil else { return false }
             return taint.stuckShard != nil || obstacles.contains { $0.node == taint.node }
@@ -156,7 +165,6 @@ extension Rules {
 
     /// Whether the first attempt of a group under the revision in force has come to nothing.
     func hasFailedOrIsBlocked(_ group: Assignment) -> Bool {
-        state.hasFailed(group.name) || hasUnfitNode(group)
-            || seen[group.name].gate.examination?.hasBlocked(group.nodes, for: timing.obstacleLimit) == true
+        state.hasFailed(group.name) || hasUnfitNode(group) || isBlockedTooLong(group)
     }
 }

@@ -8,14 +8,14 @@ public import Supervision
 struct HealthRules: Rules {
     let situation: Situation
 
-    init(_ situation: Situation) { self.situation = situation }
-
     /// Each failure brings its log, and an entry of the Raft log is limited.
     private static let failuresPerStep = 8
     /// More findings may follow the first ones, so a diagnosis waits a moment, and changes only a few times.
     private static let diagnosisDelay = Duration.seconds(1)
     private static let amendmentLimit = 3
     private static let readmissionDelay = Duration.seconds(3)
+    /// How often `readmissionDelay` doubles at most.
+    private static let doublingLimit = 8
 
     func recordProgress(_ next: inout ReplicatedState) {
         for instance in supervised where instance.isCurrent {
@@ -24,18 +24,19 @@ struct HealthRules: Rules {
                 if verdict.answers == .yes { next.loaded(instance.id, stamp) }
             } else if verdict.passesFor != nil, instance.role.isEngine, !instance.hasPassed {
                 next.update(instance.id) { $0.hasPassed = true }
-            } else if let healthy = verdict.steadyFor, hasFailuresToForget(instance),
-                hasAnswered(instance),
-                situation.hasPassed(steadyTime(of: instance), healthy)
-            {
+            } else if hasSettled(instance) {
                 next.settle(instance.id, stamp)
             }
         }
     }
 
-    /// A group that loads for longer than it serves is not steady.
-    private func steadyTime(of instance: Instance) -> Duration {
-        max(timing.settleAfter, state.expectedLoad(of: instance.name) ?? .zero)
+    /// Whether an instance has served for so long that the earlier failures of its group no longer count.
+    private func hasSettled(_ instance: Instance) -> Bool {
+        guard let steadyFor = seen[instance].verdict.steadyFor else { return false }
+        guard hasFailuresToForget(instance), hasAnswered(instance) else { return false }
+        // A group that loads for longer than it serves is not steady.
+        let loadTime = state.expectedLoad(of: instance.name) ?? .zero
+        return situation.hasPassed(max(timing.settleAfter, loadTime), steadyFor)
     }
 
     private func hasFailuresToForget(_ instance: Instance) -> Bool {
@@ -57,7 +58,9 @@ struct HealthRules: Rules {
             let place = revoked.lazy.compactMap { node in
                 instance.rank(on: node).map { RankPlace($0, on: node) }
             }.first
-            if let reason = place.map(EndReason.revoked) ?? state.lostStore(of: instance) {
+            if let place {
+                next.end(instance.id, EndCause(.revoked(place)), stamp)
+            } else if let reason = state.lostStore(of: instance) {
                 next.end(instance.id, EndCause(reason), stamp)
             }
         }
@@ -80,8 +83,13 @@ struct HealthRules: Rules {
             guard let finding = seen[instance].verdict.finding, hasHealthyPeer(instance.name) else {
                 continue
             }
-            if instance.isRetired, state.pause != nil { continue }
-            return instance.isRetired ? next.withdraw(instance.id, stamp) : next.eject(instance.id, finding, stamp)
+            if instance.isRetired {
+                guard state.pause == nil else { continue }
+                next.withdraw(instance.id, stamp)
+            } else {
+                next.eject(instance.id, finding, stamp)
+            }
+            return
         }
     }
 
@@ -89,17 +97,19 @@ struct HealthRules: Rules {
     /// time doubles with each ejection, because the router forgets the prefixes of a group that leaves it.
     func readmit(_ next: inout ReplicatedState) {
         for instance in supervised where instance.isEjected {
-            let delay = min(Self.readmissionDelay * (1 << min(instance.ejections, 8)), timing.settleAfter)
-            var returns =
-                !hasTests
-                || !state.workers.contains {
-                    $0.role == instance.role && seen[$0].verdict.answers != .no
-                }
-            if let time = seen[instance].verdict.passesFor, time >= delay { returns = true }
-            if returns, state.workers.allSatisfy({ state.canPair(instance, $0) }) {
-                next.admit(instance.id, stamp)
-            }
+            guard mayReturn(instance) else { continue }
+            let pairsWithAll = state.workers.allSatisfy { state.canPair(instance, $0) }
+            if pairsWithAll { next.admit(instance.id, stamp) }
         }
+    }
+
+    private func mayReturn(_ ejected: Instance) -> Bool {
+        let isRoleServed = state.workers.contains { $0.role == ejected.role && seen[$0].verdict.answers != .no }
+        guard hasTests, isRoleServed else { return true }
+        guard let passesFor = seen[ejected].verdict.passesFor else { return false }
+        let doublings = min(ejected.ejections, Self.doublingLimit)
+        let delay = min(Self.readmissionDelay * (1 << doublings), timing.settleAfter)
+        return passesFor >= delay
     }
 
     // MARK: - Ends
@@ -125,9 +135,9 @@ struct HealthRules: Rules {
     private func restartJointly(with failed: Instance, _ finding: CanaryFinding, _ next: inout ReplicatedState) {
         // With a spare, the second restart is on another node.
         let loneRestarts = state.hasSpare ? 2 : 1
-        guard finding.mayLieInPair, next.record(of: failed.name).series.failedTests > loneRestarts,
-            !next.instances.contains(where: { $0.role == failed.role && $0.takesTraffic })
-        else { return }
+        let hasTriedAlone = next.record(of: failed.name).series.failedTests > loneRestarts
+        let isRoleServed = next.instances.contains { $0.role == failed.role && $0.takesTraffic }
+        guard finding.mayLieInPair, hasTriedAlone, !isRoleServed else { return }
         for partner in next.running
         where partner.hasServed && [.prefill, .decode].contains(partner.role) {
             next.end(partner.id, EndCause(.jointRestart(with: failed.name, finding)), stamp)

@@ -7,8 +7,8 @@ import Supervision
 
 struct LaunchRules: Rules {
     let situation: Situation
-
-    init(_ situation: Situation) { self.situation = situation }
+    let isPlanCurrent: Bool
+    let takeovers: [GroupName: Takeover]
 
     /// How long before the end of a pause the launch gate begins to examine the nodes.
     private static let gateLead = Duration.seconds(10)
@@ -16,24 +16,26 @@ struct LaunchRules: Rules {
     /// An entry of the Raft log is limited.
     private static let launchesPerStep = 32
 
+    private var health: HealthRules { HealthRules(situation: situation) }
+
+    /// The groups of the plan that have neither a current instance nor an orphan.
     private var idle: [GroupRecord] {
         (state.plan?.names ?? []).map(state.record).filter { !$0.hasCurrent && !hasOrphan($0.name) }
     }
 
     /// Gives a group up if its rule says so. It resumes if the rule changes, for example because a spare has come.
     func giveUpOrResume(_ next: inout ReplicatedState) {
-        guard situation.isPlanCurrent else { return }
+        guard isPlanCurrent else { return }
         for record in idle where record.series.count > 0 || record.isGivenUp {
             let givesUp = state.restartRule(of: record.name).givesUp
             if record.isGivenUp {
                 // A group without nodes would take them back, only to be given up again.
                 guard !givesUp, state.plan?.group(record.name) != nil else { continue }
                 next.update(record.name) { $0.isGivenUp = false }
-            } else if givesUp, state.isWanted(record.name), seen[record.name].leftovers.isEmpty,
-                // A better diagnosis may change the rule.
-                !HealthRules(situation).amend(record.name, &next)
-            {
-                next.giveUp(record.name, stamp)
+            } else if givesUp, state.isWanted(record.name), seen[record.name].leftovers.isEmpty {
+                // A better diagnosis may change `restartRule`, so it is agreed first.
+                let isAmended = health.amend(record.name, &next)
+                if !isAmended { next.giveUp(record.name, stamp) }
             }
         }
     }
@@ -41,20 +43,16 @@ struct LaunchRules: Rules {
     func launch(_ next: inout ReplicatedState) {
         var launches = 0
         for record in idle {
-            let (name, facts) = (record.name, seen[record.name])
-            var wait = obstacle(to: record) ?? pause(of: record)
-            if wait == nil, let group = state.plan?.group(name) {
-                wait = turn(of: group, in: next) ?? lastObstacle(to: group, after: record.lastEnd) ?? Wait(.starting)
-                wait?.isLaunchNear = true
-            }
-            situation.decision.waits[name] = wait
-            guard wait?.condition == .starting, situation.isPlanCurrent, seen.hasClusterNumber,
-                launches < Self.launchesPerStep,
-                let group = state.plan?.group(name),
-                // The nodes discard their findings at the next launch.
-                !HealthRules(situation).amend(name, &next)
-            else { continue }
+            let name = record.name
+            let wait = launchWait(of: record, in: next)
+            situation.waits[name] = wait
+            guard wait?.condition == .starting, let group = state.plan?.group(name) else { continue }
+            guard isPlanCurrent, seen.hasClusterNumber, launches < Self.launchesPerStep else { continue }
+            // The nodes discard their findings at the next launch, so a better diagnosis is agreed first.
+            let isAmended = health.amend(name, &next)
+            if isAmended { continue }
             launches += 1
+            let facts = seen[name]
             let stoppedAt = record.generation == .none ? nil : stamp.time + (.zero - facts.goneFor)
             next.launch(
                 group, sglang: facts.gate.examination?.sglang, transfer: transferRule(of: group),
@@ -62,15 +60,26 @@ struct LaunchRules: Rules {
         }
     }
 
+    /// The first thing that an idle group waits for. The condition is `starting` if nothing is left.
+    private func launchWait(of record: GroupRecord, in next: ReplicatedState) -> Wait? {
+        if let wait = obstacle(to: record) { return wait }
+        if let wait = pause(of: record) { return wait }
+        guard let group = state.plan?.group(record.name) else { return nil }
+        var wait = turn(of: group, in: next) ?? lastObstacle(to: group, after: record.lastEnd) ?? Wait(.starting)
+        wait.isLaunchNear = true
+        return wait
+    }
+
     /// A group that restarts beside a healthy one passes a test first. That would cost a router with fixed workers two
     /// restarts.
     private func mustPass(_ group: Assignment) -> Bool {
-        hasTests && hasHealthyPeer(group.name) && !seen.instances.values.contains { $0.workers == .fixed }
+        hasTests && hasHealthyPeer(group.name) && !seen.hasFixedWorkers
     }
 
     /// Why a group is far from its launch.
     private func obstacle(to record: GroupRecord) -> Wait? {
-        let (name, lastEnd) = (record.name, record.lastEnd)
+        let name = record.name
+        let lastEnd = record.lastEnd
         if record.isGivenUp, let lastEnd {
             return Wait(.failed, .gaveUp(state.restartRule(of: name), lastEnd: lastEnd))
         }
@@ -81,15 +90,14 @@ struct LaunchRules: Rules {
         if let lastEnd, state.restartRule(of: name).givesUp {
             return Wait(.stopping, .ending(lastEnd))
         }
-        return (situation.nodes.shortage(of: name) ?? missingNode(of: name)).map {
-            Wait(.waiting, .waits($0, lastEnd: lastEnd))
-        }
+        guard let wait = situation.nodes.shortage(of: name) ?? missingNode(of: name) else { return nil }
+        return Wait(.waiting, .waits(wait, lastEnd: lastEnd))
     }
 
     private func missingNode(of group: GroupName) -> GroupWait? {
         let nodes = state.plan?.group(group)?.nodes ?? []
         if let rank = nodes.firstIndex(where: { seen.absences[$0] != nil }) {
-            return .absentRank(RankPlace(NodeRank(rank), on: nodes[rank]), situation.decision.takeovers[group])
+            return .absentRank(RankPlace(NodeRank(rank), on: nodes[rank]), takeovers[group])
         }
         return nodes.first(where: seen.unreported.contains).map { .firstReport($0) }
     }
@@ -159,29 +167,32 @@ struct LaunchRules: Rules {
     private func formerEngines(on group: Assignment) -> [Leftover] {
         guard group.nodes.count > 1 else { return [] }
         let master = group.nodes[0]
-        return state.groups.map(\.name)
-            .filter { $0.role?.isEngine == true && state.plan?.group($0)?.rank(of: master) == nil }
-            .flatMap { seen[$0].leftovers }.filter { $0.node == master }
+        let engines = state.groups.map(\.name).filter { $0.role?.isEngine == true }
+        let departed = engines.filter { state.plan?.group($0)?.rank(of: master) == nil }
+        return departed.flatMap { seen[$0].leftovers }.filter { $0.node == master }
     }
 
     /// A new store also waits until no process of a group that used the old one is left.
     private func store(of group: Assignment) -> GroupWait? {
-        state.awaitedStore(of: group)
-            ?? state.sharers(ofStoreIn: group.name).first { sharer in
-                state.retired.contains { $0.name == sharer } || !seen[sharer].leftovers.isEmpty
-            }.map { .storeSharer($0) }
+        if let wait = state.awaitedStore(of: group) { return wait }
+        for sharer in state.sharers(ofStoreIn: group.name) {
+            let hasRetiredInstance = state.retired.contains { $0.name == sharer }
+            if hasRetiredInstance || !seen[sharer].leftovers.isEmpty { return .storeSharer(sharer) }
+        }
+        return nil
     }
 
     /// A router waits until one group of every role serves. Before that it could only answer with errors.
     private func workers(of group: Assignment) -> GroupWait? {
         guard group.role == .router else { return nil }
-        return deployment.profile.roles.map(\.role).first { role in
-            !state.instances.contains {
-                // The tests may be wrong about a deployment that has never answered, so it gets its address.
-                let verdict = seen[$0].verdict
-                return $0.role == role && $0.isAdmitted && (verdict.answers == .yes || verdict == .neverAnswered)
-            }
-        }.map { .role($0) }
+        let routable = state.instances.filter { instance in
+            guard instance.isAdmitted else { return false }
+            // The tests may be wrong about a deployment that has never answered, so it gets its router too.
+            let verdict = seen[instance].verdict
+            return verdict.answers == .yes || verdict == .neverAnswered
+        }
+        let missing = roles.first { role in !routable.contains { $0.role == role } }
+        return missing.map { .role($0) }
     }
 
     /// A decode group forgets a prefill group only after heartbeats have failed. If the prefill group returned sooner
@@ -192,9 +203,10 @@ struct LaunchRules: Rules {
             last.assignment.ranks[0] == group.ranks[0]
         else { return nil }
         let isKnown = state.current.contains { decode in
+            guard decode.role == .decode, decode.storeGeneration == last.storeGeneration else { return false }
+            if state.sharesStore { return true }
             let mayHaveMet = last.servesSince == nil || decode.pairing.partners.contains(group.name)
-            return decode.role == .decode && decode.storeGeneration == last.storeGeneration
-                && (decode.hasServed && mayHaveMet || state.sharesStore)
+            return decode.hasServed && mayHaveMet
         }
         return isKnown ? deployment.profile.decodeHeartbeatTimeout : nil
     }

@@ -22,41 +22,53 @@ public struct LossCost: Codable, Hashable, Sendable {
     /// The longest last load of the groups that would load. Nil if none was measured.
     public let loadSeconds: Double?
 
+    /// Nodes that are equal in these respects cost the same, so one preview is enough for them.
+    private struct NodeKind: Hashable {
+        let superPod: String?
+        let ownsStore: Bool
+        let keepsLeader: Bool
+    }
+
     /// One cost for each role. `keepsLeader` tells whether a majority of the voters remains without a node.
     public static func all(in cluster: SchedulerInput, keepsLeader: (NodeID) -> Bool) -> [LossCost] {
         let state = cluster.state
         guard state.isServing else { return [] }
         let pods = Dictionary(cluster.members.map { ($0.node, $0.superPod) }) { first, _ in first }
-        return state.workers.grouped(by: \.role).compactMap { role, groups in
-            // Nodes that are equal in these respects cost the same.
-            let kinds = groups.flatMap { group in group.nodes.map { (group: group, node: $0) } }.grouped {
-                [
-                    pods[$0.node] ?? nil, "\($0.group.name == state.plan?.storeOwner)",
-                    "\(keepsLeader($0.node))",
-                ]
+        let costs = state.workers.grouped(by: \.role).compactMap { role, groups -> LossCost? in
+            let ranks = groups.flatMap { group in group.nodes.map { (group: group, node: $0) } }
+            let kinds = ranks.grouped { rank in
+                NodeKind(
+                    superPod: pods[rank.node] ?? nil, ownsStore: rank.group.name == state.plan?.storeOwner,
+                    keepsLeader: keepsLeader(rank.node))
             }
-            return kinds.map(\.members[0].node).map {
-                LossCost(of: $0, role, keepsLeader: keepsLeader($0), in: cluster)
-            }
-            .max { $0.order < $1.order }
-        }.sorted {
-            Role.allCases.firstIndex(of: $0.role) ?? 0 < Role.allCases.firstIndex(of: $1.role) ?? 0
+            let samples = kinds.map(\.members[0].node)
+            let sampleCosts = samples.map { LossCost(of: $0, role, keepsLeader: keepsLeader($0), in: cluster) }
+            return sampleCosts.max { $0.severity < $1.severity }
         }
+        return Role.allCases.compactMap { role in costs.first { $0.role == role } }
     }
 
     private init(of node: NodeID, _ role: Role, keepsLeader: Bool, in cluster: SchedulerInput) {
         var end = cluster.state
         let repair = Preview(losing: node, keepsLeader: keepsLeader, in: cluster, end: &end)
         let fallsBack = end.isFallback && end.revision != cluster.state.revision
-        let isReduced = repair.final.contains { end in
-            end.serving < min(end.wanted, Set(cluster.state.workers.filter { $0.role == end.role }.map(\.name)).count)
+        let isReduced = repair.final.contains { capacity in
+            let servingNow = Set(cluster.state.workers.filter { $0.role == capacity.role }.map(\.name))
+            return capacity.serving < min(capacity.wanted, servingNow.count)
         }
         self.role = role
-        outcome = !repair.servesAtEnd ? .outage : fallsBack ? .fallback : isReduced ? .reduced : .full
-        (loadsWithoutAnswer, loadSeconds) = (repair.loadsWithoutAnswer, repair.loadSeconds)
+        if !repair.servesAtEnd {
+            outcome = .outage
+        } else if fallsBack {
+            outcome = .fallback
+        } else {
+            outcome = isReduced ? .reduced : .full
+        }
+        loadsWithoutAnswer = repair.loadsWithoutAnswer
+        loadSeconds = repair.loadSeconds
     }
 
-    private var order: (Int, Int) {
+    private var severity: (Int, Int) {
         (Outcome.allCases.firstIndex(of: outcome) ?? 0, loadsWithoutAnswer)
     }
 }

@@ -44,6 +44,9 @@ public struct Observations: Sendable {
 
     public init(members: [ConfiguredNode]) { self.members = members }
 
+    /// Whether some router can change its workers only by a restart.
+    var hasFixedWorkers: Bool { instances.values.contains { $0.workers == .fixed } }
+
     public subscript(instance: Instance) -> InstanceFacts {
         instances[instance.id] ?? InstanceFacts()
     }
@@ -63,7 +66,8 @@ public struct Absence: Hashable, Sendable {
     public let hostAnswers: Bool
 
     public init(for duration: Duration, hostAnswers: Bool = false) {
-        (self.duration, self.hostAnswers) = (duration, hostAnswers)
+        self.duration = duration
+        self.hostAnswers = hostAnswers
     }
 }
 
@@ -130,11 +134,14 @@ public enum Gate: Sendable {
 
         /// Whether the gate has blocked the group on exactly these nodes for so long.
         func hasBlocked(_ nodes: [NodeID], for time: Duration) -> Bool {
-            !obstacles.isEmpty && nodes.allSatisfy { blockedFor[$0] ?? .zero >= time }
+            !obstacles.isEmpty && nodes.allSatisfy { blockedFor[$0, default: .zero] >= time }
         }
     }
 
     var examination: Examination? { if case .examined(let found) = self { found } else { nil } }
+
+    /// The findings that block the launch. It is empty without an examination.
+    var obstacles: [GateFinding] { examination?.obstacles ?? [] }
 
     /// Why the group cannot be launched. Only the selected findings count.
     func obstacle(expires: Bool = true, counting counts: (GateFinding) -> Bool = { _ in true }) -> GroupWait? {
@@ -144,12 +151,18 @@ public enum Gate: Sendable {
         case .examined(let found):
             let obstacles = found.obstacles.filter(counts)
             guard let first = obstacles.first else {
-                return found.isFresh || !expires ? nil : .examination(isRepeated: true)
+                let isExpired = expires && !found.isFresh
+                return isExpired ? .examination(isRepeated: true) : nil
             }
             return .gateFinding(
                 check: first.check.number, node: first.node, evidence: first.text, more: obstacles.count - 1)
         }
     }
+}
+
+extension GateFinding {
+    /// The deployment names the weights and the software, so it may cause such a finding on a healthy node.
+    var isAboutWeightsOrVersions: Bool { check == .weights || check == .versions }
 }
 
 /// A generation that is newer than the last one of its group in the agreed state. Its launch was lost with the disks of
@@ -164,6 +177,7 @@ public struct Orphan: Hashable, Sendable {
     public var silent: [NodeID] = []
 
     public init(_ id: InstanceID, of cluster: ClusterNumber?) {
-        (self.id, self.cluster) = (id, cluster)
+        self.id = id
+        self.cluster = cluster
     }
 }

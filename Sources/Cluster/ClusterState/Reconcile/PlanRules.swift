@@ -6,37 +6,77 @@ public import Planning
 import Profiles
 import Supervision
 
+/// What the scheduler says about the agreed plan. `Reconciler` asks before it runs the rules, because many rules act
+/// only on a current plan.
+struct PlanProposal {
+    enum Outcome {
+        /// The agreed plan is the one that the scheduler would make now.
+        case current
+        case new(Plan)
+        /// The first plan must know the engines that already run. See `Observations.awaitsEngines`.
+        case awaitsEngines
+        case waits(Decision.PlanWait)
+    }
+
+    let outcome: Outcome
+    /// What becomes of the ranks of absent nodes.
+    var takeovers: [GroupName: Takeover] = [:]
+
+    var isPlanCurrent: Bool {
+        if case .current = outcome { true } else { false }
+    }
+
+    var wait: Decision.PlanWait? {
+        if case .waits(let reason) = outcome { reason } else { nil }
+    }
+}
+
 struct PlanRules: Rules {
     let situation: Situation
 
-    init(_ situation: Situation) { self.situation = situation }
-
     private var nodes: SchedulerInput { situation.nodes }
 
-    func schedule(_ next: inout ReplicatedState) {
+    func propose() -> PlanProposal {
         let candidates = nodes.candidates()
         var plan = situation.schedule(deployment, on: candidates, keeping: nodes.holdings(on: candidates))
         plan.revision = state.revision
         if state.plan == nil {
-            guard !seen.awaitsEngines else { return }
-            if !plan.unplaced.isEmpty,
-                nodes.members.contains(where: { seen.absences[$0.node] != nil }),
-                !situation.hasPassed(timing.planGrace, seen.leadsFor)
-            {
-                return situation.decision.planWait = .absentNodes
-            }
+            if seen.awaitsEngines { return PlanProposal(outcome: .awaitsEngines) }
+            if awaitsLateNodes(plan) { return PlanProposal(outcome: .waits(.absentNodes)) }
         }
         // An absent node becomes unusable after some time, even if nothing else happens.
         for (node, absence) in seen.absences {
-            _ = situation.hasPassed(nodes.patience(with: node), absence.duration)
-            _ = situation.hasPassed(timing.stableView, absence.duration)
+            situation.decideAgain(at: nodes.patience(with: node), elapsed: absence.duration)
+            situation.decideAgain(at: timing.stableView, elapsed: absence.duration)
         }
-        for group in seen.absences.isEmpty ? [] : state.plan?.groups ?? [] {
-            situation.decision.takeovers[group.name] = takeover(in: group)
-        }
-        if state.plan?.assigns(as: plan) ?? false { return situation.isPlanCurrent = true }
-        if let error = plan.validationError { return situation.decision.planWait = .invalid(error) }
+        return PlanProposal(outcome: outcome(of: plan), takeovers: takeovers())
+    }
+
+    /// Makes a new plan the agreed one.
+    func accept(_ proposal: PlanProposal, _ next: inout ReplicatedState) {
+        guard case .new(let plan) = proposal.outcome else { return }
+        invariant(plan.revision == next.revision, "a plan of revision \(plan.revision) is proposed for another one")
         next.replan(plan, stamp)
+    }
+
+    /// Whether the first plan lacks nodes that may still join within `planGrace`.
+    private func awaitsLateNodes(_ plan: Plan) -> Bool {
+        let hasAbsentMember = nodes.members.contains { seen.absences[$0.node] != nil }
+        guard !plan.unplaced.isEmpty, hasAbsentMember else { return false }
+        return !situation.hasPassed(timing.planGrace, seen.leadsFor)
+    }
+
+    private func outcome(of plan: Plan) -> PlanProposal.Outcome {
+        if let agreed = state.plan, agreed.assigns(as: plan) { return .current }
+        if let error = plan.validationError { return .waits(.invalid(error)) }
+        return .new(plan)
+    }
+
+    private func takeovers() -> [GroupName: Takeover] {
+        guard !seen.absences.isEmpty else { return [:] }
+        var byGroup: [GroupName: Takeover] = [:]
+        for group in plannedGroups { byGroup[group.name] = takeover(in: group) }
+        return byGroup
     }
 
     /// Which node takes the rank of an absent node. The result has the time if the group does not run. Otherwise the
@@ -46,21 +86,18 @@ struct PlanRules: Rules {
             let absence = seen.absences[group.nodes[rank]]
         else { return nil }
         let node = group.nodes[rank]
-        guard
-            !state.current.contains(where: {
-                $0.name != group.name && $0.role != .router && $0.has(node)
-            })
-        else { return nil }
+        let runsOtherGroup = state.current.contains { $0.name != group.name && $0.role != .router && $0.has(node) }
+        guard !runsOtherGroup else { return nil }
         let plan = situation.schedule(
             deployment, on: nodes.candidates(assuming: [node: .unusable]), keeping: nodes.holdings)
         guard let new = plan.group(group.name)?.nodes, new.indices.contains(rank), new[rank] != node
         else { return .noSpare(nodes.rejectedSpares(for: node, in: plan)) }
-        let isSpare = state.plan?.spares.contains(new[rank]) ?? false
-        let rest = (isSpare ? timing.stableView : nodes.patience(with: node)) - absence.duration
+        let isSpare = state.plan?.spares.contains(new[rank]) == true
+        let delay = isSpare ? timing.stableView : nodes.patience(with: node)
+        let rest = delay - absence.duration
         let isTimed = state.current(of: group.name) == nil && rest > .zero
         return .successor(RankPlace(NodeRank(rank), on: new[rank]), at: isTimed ? (stamp.time + rest).second : nil)
     }
-
 }
 
 extension ReplicatedState {
@@ -68,18 +105,19 @@ extension ReplicatedState {
     public mutating func replan(_ plan: Plan, _ stamp: Stamp) {
         self.plan = plan
         for old in instances where old.revision < plan.revision {
-            let isKept =
-                old.isRetired
-                ? deployment.map {
-                    $0.profile.hasCommand(for: old.assignment) && $0.keeps(old.assignment)
-                } ?? false
-                : plan.group(old.name) == old.assignment
-            if isKept { update(old.id) { $0.revision = plan.revision } }
+            if isUnchanged(old, in: plan) { update(old.id) { $0.revision = plan.revision } }
         }
         let nodes = plan.names.map {
             ClusterEvent.GroupNodes(group: $0, nodes: plan.group($0)?.nodes ?? [])
         }
         note(stamp, .planned(plan.epoch, nodes))
+    }
+
+    private func isUnchanged(_ instance: Instance, in plan: Plan) -> Bool {
+        guard instance.isRetired else { return plan.group(instance.name) == instance.assignment }
+        // `plan` describes the successor of a retired instance, so only `deployment` can tell.
+        guard let deployment else { return false }
+        return deployment.profile.hasCommand(for: instance.assignment) && deployment.keeps(instance.assignment)
     }
 }
 

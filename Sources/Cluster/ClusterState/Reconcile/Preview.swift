@@ -62,7 +62,8 @@ public struct Preview: Codable, Hashable, Sendable {
     /// end.
     public init(in cluster: SchedulerInput, orders: (ReplicatedState) -> [Order]?) {
         var run = DryRun(cluster)
-        (lowest, servesNow) = (run.capacity, run.answers)
+        lowest = run.capacity
+        servesNow = run.answers
         while let given = orders(run.state) {
             for order in given {
                 var next = run.state
@@ -71,9 +72,11 @@ public struct Preview: Codable, Hashable, Sendable {
             }
             complete(&run)
         }
-        (final, servesAtEnd) = (run.capacity, run.answers)
+        final = run.capacity
+        servesAtEnd = run.answers
         if servesNow, let old = cluster.state.deployment?.endpoint, old != run.state.deployment?.endpoint {
-            (closedEndpoint, interrupts) = (old, true)
+            closedEndpoint = old
+            interrupts = true
         }
         stuck = run.state.current.filter { run.state.change(of: $0) != nil }.map(\.name)
     }
@@ -81,28 +84,34 @@ public struct Preview: Codable, Hashable, Sendable {
     /// The course of the repair if a node is lost for good. Without a leader, nothing is repaired.
     init(losing node: NodeID, keepsLeader: Bool, in cluster: SchedulerInput, end: inout ReplicatedState) {
         var run = DryRun(cluster)
-        (lowest, run.lost) = (run.capacity, node)
+        lowest = run.capacity
+        run.lost = node
         if keepsLeader { complete(&run) }
-        (final, servesAtEnd) = (run.capacity, run.answers)
+        final = run.capacity
+        servesAtEnd = run.answers
         end = run.state
     }
 
     private mutating func complete(_ run: inout DryRun) {
         // Each group needs about ten steps. The limit only guards against a rollout that does not end.
-        for _ in 0..<50 * (run.state.groups.count + 10) {
+        let stepLimit = 50 * (run.state.groups.count + 10)
+        for _ in 0..<stepLimit {
             if let next = run.step() {
                 take(next, in: &run)
-            } else if !run.finishLoads(where: { !$0.isEngine }) {
-                let answers = run.answers
-                guard run.finishLoads(where: \.isEngine) else { return }
-                run.rounds += 1
-                if servesNow, !answers { loadsWithoutAnswer += 1 }
+                continue
             }
+            // Routers and stores start within seconds, so they finish first and count as no round.
+            if run.finishLoads(where: { !$0.isEngine }) { continue }
+            let answersDuringLoad = run.answers
+            guard run.finishLoads(where: \.isEngine) else { return }
+            run.rounds += 1
+            if servesNow, !answersDuringLoad { loadsWithoutAnswer += 1 }
         }
     }
 
     private mutating func take(_ next: ReplicatedState, in run: inout DryRun) {
-        let (before, rounds) = (run.state, run.rounds)
+        let before = run.state
+        let rounds = run.rounds
         run.state = next
         func add(_ kind: Step.Kind, _ id: InstanceID) {
             let nodes = next.instance(id)?.nodes ?? []
@@ -112,7 +121,7 @@ public struct Preview: Codable, Hashable, Sendable {
             switch event.content {
             case .launched(let group, let generation, _):
                 add(.load, InstanceID(group, generation))
-                guard group.role?.isEngine ?? false else { continue }
+                guard group.role?.isEngine == true else { continue }
                 let seconds = [loadSeconds, run.first.state.expectedLoad(of: group)?.inSeconds]
                 loadSeconds = seconds.compactMap { $0 }.max()
             case .admitted(let id): add(.admit, id)
@@ -126,13 +135,14 @@ public struct Preview: Codable, Hashable, Sendable {
         lowest = run.capacity.map { now in
             lowest.first { $0.role == now.role && $0.serving < now.serving } ?? now
         }
-        interrupts = interrupts || servesNow && !run.answers
-        movesAddress = movesAddress || run.hasLostHolder
+        if servesNow, !run.answers { interrupts = true }
+        if run.hasLostHolder { movesAddress = true }
     }
 }
 
 /// A cluster in which nothing new fails, the launch gate finds only the unfit nodes, and only loads take time.
 private struct DryRun {
+    /// The real cluster, from which the run starts.
     let first: SchedulerInput
     var state: ReplicatedState
     /// The times that loads have finished.
@@ -141,7 +151,10 @@ private struct DryRun {
     private var loaded: Set<InstanceID> = []
     private var reconciler = Reconciler()
 
-    init(_ cluster: SchedulerInput) { (first, state) = (cluster, cluster.state) }
+    init(_ cluster: SchedulerInput) {
+        first = cluster
+        state = cluster.state
+    }
 
     mutating func step() -> ReplicatedState? {
         reconciler.reconcile(state, observations, at: first.now).next
@@ -150,7 +163,8 @@ private struct DryRun {
     /// - Returns: whether an instance of the selected roles was loading or waited for its test.
     mutating func finishLoads(where isSelected: (Role) -> Bool) -> Bool {
         let loading = state.current.filter {
-            isSelected($0.role) && (!$0.hasServed || $0.isPending) && !loaded.contains($0.id)
+            let isStarting = !$0.hasServed || $0.isPending
+            return isSelected($0.role) && isStarting && !loaded.contains($0.id)
         }
         loaded.formUnion(loading.map(\.id))
         return !loading.isEmpty
@@ -158,11 +172,12 @@ private struct DryRun {
 
     private var observations: Observations {
         var seen = Observations(members: first.seen.members)
-        (seen.absences, seen.occupied) = (first.seen.absences, first.seen.occupied)
+        seen.absences = first.seen.absences
+        seen.occupied = first.seen.occupied
         seen.addressHolder = first.seen.addressHolder
         seen.isPreview = true
         if let lost { seen.absences[lost] = Absence(for: .forever) }
-        let hasFixedWorkers = first.seen.instances.values.contains { $0.workers == .fixed }
+        let hasFixedWorkers = first.seen.hasFixedWorkers
         for instance in state.instances {
             var facts = InstanceFacts()
             let tests: Health = loaded.contains(instance.id) ? .healthy(for: .forever) : .unknown
@@ -174,7 +189,8 @@ private struct DryRun {
             }
             seen.instances[instance.id] = facts
         }
-        var (launch, examination) = (GroupFacts(), Gate.Examination())
+        var launch = GroupFacts()
+        var examination = Gate.Examination()
         examination.transfer = first.state.instances.lazy.compactMap(\.pairing.rule).first
         launch.goneFor = .forever
         for group in state.plan?.groups ?? [] {
@@ -194,7 +210,7 @@ private struct DryRun {
     /// An instance that has stopped answering stays so.
     private func answers(_ instance: Instance) -> Bool {
         if let lost, instance.has(lost) { return false }
-        guard first.state.instance(instance.id)?.hasServed ?? false else {
+        guard first.state.instance(instance.id)?.hasServed == true else {
             return loaded.contains(instance.id)
         }
         return first.seen.instances[instance.id]?.verdict.answers != .no
@@ -203,7 +219,9 @@ private struct DryRun {
     private var serving: [Instance] { state.instances.filter { $0.takesTraffic && answers($0) } }
 
     var answers: Bool {
-        serving.canServe && (state.deployment?.profile.router == nil || serving.contains { $0.role == .router })
+        guard serving.canServe else { return false }
+        let needsRouter = state.deployment?.profile.router != nil
+        return !needsRouter || serving.contains { $0.role == .router }
     }
 
     /// Whether only routers on other nodes than the holder of the address serve.

@@ -2,7 +2,7 @@
 //
 // It is an ordered list of rules. Each rule reads the same state and the same observations. The first rule that changes
 // the state wins, because the observations say nothing about the changed state yet. The other rules only tell what they
-// wait for.
+// wait for. No rule reads what another rule has written.
 
 import Profiles
 public import Base
@@ -11,6 +11,9 @@ public import Supervision
 
 /// Decides the next step. It remembers only the results of the scheduler, to save time.
 public struct Reconciler: Sendable {
+    /// How many steps `Decision.withheld` looks ahead.
+    private static let withheldStepLimit = 8
+
     private var plans = KnownPlans()
 
     public init() {}
@@ -33,10 +36,10 @@ public struct Reconciler: Sendable {
     ) -> [ClusterEvent] {
         var resumed = state
         resumed.pause = nil
-        for _ in 0..<8 {
-            guard let next = decide(resumed, seen, at: now).next,
-                !next.events(since: resumed).contains(where: { $0.kind == .launched })
-            else { break }
+        for _ in 0..<Self.withheldStepLimit {
+            guard let next = decide(resumed, seen, at: now).next else { break }
+            let launches = next.events(since: resumed).contains { $0.kind == .launched }
+            if launches { break }
             resumed = next
         }
         return resumed.events(since: state).filter { $0.kind != .withdrawn }
@@ -47,11 +50,39 @@ public struct Reconciler: Sendable {
     private mutating func decide(_ state: ReplicatedState, _ seen: Observations, at now: WallTime) -> Decision {
         guard let deployment = state.deployment else { return Decision() }
         let situation = Situation(state, deployment, seen, at: now, plans: plans)
-        let (health, taints, plan) = (HealthRules(situation), TaintRules(situation), PlanRules(situation))
-        let (adoption, rollout, launch) = (AdoptionRules(situation), Rollout(situation), LaunchRules(situation))
-        let (rollback, fallback) = (Rollback(situation), FallbackRules(situation))
-        func unlessPaused(_ rule: @escaping Rule) -> Rule { state.pause == nil ? rule : { _ in } }
-        let rules: [Rule] = [
+        let proposal = PlanRules(situation: situation).propose()
+        var decision = Decision()
+        for rule in Self.rules(in: situation, proposal) {
+            var next = state
+            rule(&next)
+            if decision.next == nil, next != state { decision.next = next }
+        }
+        decision.planWait = proposal.wait
+        decision.takeovers = proposal.takeovers
+        decision.waits = situation.waits
+        decision.held = situation.held
+        decision.dueIn = situation.dueIn
+        plans = situation.plans
+        return decision
+    }
+
+    /// All rules, from the highest priority to the lowest.
+    private static func rules(in situation: Situation, _ proposal: PlanProposal) -> [Rule] {
+        let isPlanCurrent = proposal.isPlanCurrent
+        let health = HealthRules(situation: situation)
+        let taints = TaintRules(situation: situation)
+        let plan = PlanRules(situation: situation)
+        let rollback = Rollback(situation: situation)
+        let adoption = AdoptionRules(situation: situation, isPlanCurrent: isPlanCurrent)
+        let fallback = FallbackRules(situation: situation, isPlanCurrent: isPlanCurrent)
+        let rollout = Rollout(situation: situation, isPlanCurrent: isPlanCurrent)
+        let launch = LaunchRules(situation: situation, isPlanCurrent: isPlanCurrent, takeovers: proposal.takeovers)
+        let isPaused = situation.nodes.state.pause != nil
+        func unlessPaused(_ rule: @escaping Rule) -> Rule {
+            guard isPaused else { return rule }
+            return { _ in }
+        }
+        return [
             plan.expirePause,
             health.recordProgress,
             health.endDependents,
@@ -66,7 +97,7 @@ public struct Reconciler: Sendable {
             taints.followGate,
             taints.noteRisks,
             taints.followInventories,
-            plan.schedule,
+            { plan.accept(proposal, &$0) },
             adoption.adoptOrphans,
             { $0.forgetRankLimits() },
             rollback.promote,
@@ -78,13 +109,6 @@ public struct Reconciler: Sendable {
             rollout.takeStep,
             launch.launch,
         ]
-        for rule in rules {
-            var next = state
-            rule(&next)
-            if situation.decision.next == nil, next != state { situation.decision.next = next }
-        }
-        plans = situation.plans
-        return situation.decision
     }
 }
 
@@ -123,73 +147,7 @@ public struct Wait: Hashable, Sendable {
     public var isLaunchNear = false
 
     init(_ condition: GroupCondition, _ reason: GroupReason? = nil) {
-        (self.condition, self.reason) = (condition, reason)
+        self.condition = condition
+        self.reason = reason
     }
-}
-
-/// The input of one `reconcile`, and the decision so far. It is a class, so that the rules share one large value.
-final class Situation {
-    let nodes: SchedulerInput
-    let deployment: Deployment
-    var plans: KnownPlans
-    var decision = Decision()
-    /// Whether the agreed plan is the one that the scheduler would make now. The rule `schedule` sets it.
-    var isPlanCurrent = false
-
-    init(
-        _ state: ReplicatedState, _ deployment: Deployment, _ seen: Observations, at now: WallTime, plans: KnownPlans
-    ) {
-        nodes = SchedulerInput(state, seen, at: now)
-        (self.deployment, self.plans) = (deployment, plans)
-    }
-
-    /// Whether `elapsed` has reached `limit`. If not, the leader decides again when it has.
-    func hasPassed(_ limit: Duration, _ elapsed: Duration) -> Bool {
-        guard elapsed < limit else { return true }
-        decision.dueIn = min(decision.dueIn ?? .forever, limit - elapsed)
-        return false
-    }
-
-    func hasCome(_ time: WallTime) -> Bool { hasPassed(time - nodes.now, .zero) }
-
-    func schedule(_ deployment: Deployment, on candidates: [Candidate], keeping holdings: Holdings) -> Plan {
-        plans.schedule(deployment, on: candidates, keeping: holdings)
-    }
-}
-
-/// Rules about one subject. They read the situation by these short names.
-protocol Rules {
-    var situation: Situation { get }
-}
-
-extension Rules {
-    var state: ReplicatedState { situation.nodes.state }
-    var seen: Observations { situation.nodes.seen }
-    var stamp: Stamp { Stamp(situation.nodes.now) }
-    var deployment: Deployment { situation.deployment }
-    var timing: Timing { situation.deployment.policy.timing }
-
-    /// The instances about which the rules may decide. A group with an orphan waits for its adoption.
-    var supervised: [Instance] {
-        state.instances.filter { $0.isRunning && ($0.isRetired || !hasOrphan($0.name)) }
-    }
-
-    /// Whether test requests are sent, and are known to suit the deployment.
-    var hasTests: Bool {
-        timing.canaryInterval != nil && state.revisions.contains { $0.rightAnswers != nil }
-    }
-
-    /// Whether an instance has given a right answer. Where no test can show that, the probe must do.
-    func hasAnswered(_ instance: Instance) -> Bool {
-        hasTests && instance.role.isEngine ? instance.hasPassed : instance.servesSince != nil
-    }
-
-    /// Whether another group of the role gets requests, has given a right answer, and nothing speaks against it.
-    func hasHealthyPeer(_ name: GroupName) -> Bool {
-        state.workers.contains {
-            $0.name != name && $0.role == name.role && seen[$0].verdict.isHealthy && hasAnswered($0)
-        }
-    }
-
-    func hasOrphan(_ group: GroupName) -> Bool { seen.orphans.contains { $0.id.group == group } }
 }

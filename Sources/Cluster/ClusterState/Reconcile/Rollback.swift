@@ -11,7 +11,8 @@ import Supervision
 struct Rollback: Rules {
     let situation: Situation
 
-    init(_ situation: Situation) { self.situation = situation }
+    /// How often a group that failed before the change may hang without one right answer until the change is blamed.
+    private static let hangLimit = 2
 
     private typealias Evidence = (id: InstanceID, reason: EndReason)
 
@@ -21,17 +22,18 @@ struct Rollback: Rules {
         guard !state.revisions[last].isGood, state.plan?.revision == state.revision,
             state.running.allSatisfy(isRolledOut)
         else { return }
-        let roles = deployment.profile.counts.filter { $0.groups > 0 }.map { count in
+        let servingByRole = deployment.profile.counts.filter { $0.groups > 0 }.map { count in
             state.instances.filter { $0.takesTraffic && $0.role == count.role }
         }
-        guard !roles.contains([]) else { return }
+        guard servingByRole.allSatisfy({ !$0.isEmpty }) else { return }
         next.revisions[last].isProven = true
-        next.revisions[last].isGood = roles.allSatisfy { $0.contains(where: isSteady) }
+        next.revisions[last].isGood = servingByRole.allSatisfy { $0.contains(where: isSteady) }
     }
 
     private func isRolledOut(_ instance: Instance) -> Bool {
         if instance.stage == .withdrawn { return true }
-        return instance.revision == state.revision && (!instance.isPending || state.record(of: instance.name).isFailing)
+        guard instance.revision == state.revision else { return false }
+        return !instance.isPending || state.record(of: instance.name).isFailing
     }
 
     private func isSteady(_ instance: Instance) -> Bool {
@@ -44,9 +46,9 @@ struct Rollback: Rules {
     func rollBack(_ next: inout ReplicatedState) {
         guard state.hasTrial, let plan = state.plan, plan.revision == state.revision else { return }
         for group in plan.groups where state.isWanted(group.name) {
-            if let evidence = failure(of: group) ?? obstacle(to: group) {
-                return next.rollBack(failed: evidence.id, evidence.reason, stamp)
-            }
+            guard let evidence = failure(of: group) ?? obstacle(to: group) else { continue }
+            next.rollBack(failed: evidence.id, evidence.reason, stamp)
+            return
         }
     }
 
@@ -63,52 +65,52 @@ struct Rollback: Rules {
         guard record.trialFailures > 0, let cause = record.failureOfLatest?.cause, cause.isFailure,
             let failed = state.instance(record.id)
         else { return nil }
-        let isBad: Bool
+        guard blamesChange(cause, of: failed, in: group) else { return nil }
+        return (record.id, cause.reason)
+    }
+
+    private func blamesChange(_ cause: EndCause, of failed: Instance, in group: Assignment) -> Bool {
+        let record = state.record(of: group.name)
         if works(group.role) {
             // One group that fails beside a healthy one has a fault of its own.
-            isBad =
-                state.groups.count {
-                    $0.name.role == group.role && $0.trialFailures > 0 && !$0.failedBeforeChange
-                } > 1
-        } else if record.failedBeforeChange {
-            // It decides only when the service would otherwise stay down.
-            let limit = cause.reason.isHang && !hasAnswered(failed) ? 2 : timing.restartBudget
-            let isExhausted = record.isGivenUp || record.trialFailures >= limit
-            isBad = isExhausted && !state.current.contains { $0.role == group.role }
-        } else if cause.diagnosis?.outlook == .needsOtherNode {
-            isBad = record.trialFailures > 1 || record.isGivenUp
-        } else {
-            let failsTests = !hasAnswered(failed) || cause.reason.isHang
-            isBad = record.trialFailures > 1 || failsTests && state.isOnTrial(failed.assignment)
+            let newlyFailing = state.groups.count {
+                $0.name.role == group.role && $0.trialFailures > 0 && !$0.failedBeforeChange
+            }
+            return newlyFailing > 1
         }
-        return isBad ? (record.id, cause.reason) : nil
+        if record.failedBeforeChange {
+            // Such a group decides only when the service would otherwise stay down.
+            let hangsFromStart = cause.reason.isHang && !hasAnswered(failed)
+            let limit = hangsFromStart ? Self.hangLimit : timing.restartBudget
+            let isExhausted = record.isGivenUp || record.trialFailures >= limit
+            return isExhausted && !state.current.contains { $0.role == group.role }
+        }
+        if record.trialFailures > 1 { return true }
+        if cause.diagnosis?.outlook == .needsOtherNode { return record.isGivenUp }
+        let failsTests = !hasAnswered(failed) || cause.reason.isHang
+        return failsTests && state.isOnTrial(failed.assignment)
     }
 
     /// The finding of the launch gate that has kept the change from starting for too long. A change may wait for its
     /// weights or its software only while the old groups serve.
     private func obstacle(to group: Assignment) -> Evidence? {
-        guard let found = seen[group.name].gate.examination,
-            let finding = found.obstacles.first(where: { !state.isOfRunningEngine($0) }),
-            state.isOnTrial(group)
-        else { return nil }
+        let finding = seen[group.name].gate.obstacles.first { !state.isOfRunningEngine($0) }
+        guard let finding, state.isOnTrial(group), gateBlamesChange(of: group) else { return nil }
         let record = state.record(of: group.name)
-        let isOverdue = found.hasBlocked(group.nodes, for: timing.obstacleLimit)
-        let isOfChange = found.obstacles.contains { [.weights, .versions].contains($0.check) }
-        let isPeerLaunched = state.current.contains {
-            $0.role == group.role && $0.revision == state.revision
-        }
-        let isBad: Bool
-        if record.hasCurrent || state.servingPredecessor(of: group.name) != nil {
-            isBad = isOverdue
-        } else if isPeerLaunched || record.failedBeforeChange && hasHealthyPeer(group.name) {
-            isBad = false
-        } else {
-            isBad = isOverdue || !state.isServing && isOfChange
-        }
-        guard isBad else { return nil }
         let rank = finding.node.flatMap(group.rank) ?? .master
         let problem = RankProblem(RankPlace(rank, on: group.nodes[rank.value]), .exited, .launchFailed(finding.text))
         return (InstanceID(group.name, record.nextGeneration), .rankFailed(problem))
+    }
+
+    private func gateBlamesChange(of group: Assignment) -> Bool {
+        let record = state.record(of: group.name)
+        let stillRuns = record.hasCurrent || state.servingPredecessor(of: group.name) != nil
+        if stillRuns { return isBlockedTooLong(group) }
+        let isPeerLaunched = state.current.contains { $0.role == group.role && $0.revision == state.revision }
+        let hasOwnFault = record.failedBeforeChange && hasHealthyPeer(group.name)
+        if isPeerLaunched || hasOwnFault { return false }
+        if isBlockedTooLong(group) { return true }
+        return !state.isServing && seen[group.name].gate.obstacles.contains(where: \.isAboutWeightsOrVersions)
     }
 }
 
@@ -146,11 +148,11 @@ extension ReplicatedState {
         for record in (plan?.names ?? []).map(record) {
             let nodes = plan?.group(record.name)?.nodes ?? []
             let current = current(of: record.name)
-            let hasFault =
-                record.failures > 0 || record.lastEnd?.kind == .nodeLost
-                || current?.isEjected == true
-                || taints.contains { $0.isProof && nodes.contains($0.node) }
-            if record.isFailing || hasFault && current?.takesTraffic != true {
+            let hasEndedBadly = record.failures > 0 || record.lastEnd?.kind == .nodeLost
+            let hasUnfitNode = taints.contains { $0.isProof && nodes.contains($0.node) }
+            let hasFault = hasEndedBadly || hasUnfitNode || current?.isEjected == true
+            let isDownByFault = hasFault && current?.takesTraffic != true
+            if record.isFailing || isDownByFault {
                 update(record.name) { $0.failedBeforeChange = true }
             }
         }
@@ -161,16 +163,16 @@ extension ReplicatedState {
         guard let good = lastGood, let bad = wantedRevision else { return }
         // The old key may have leaked. If the key is the only change, nothing can go back.
         let restored = good.deployment.keepingKey(of: bad.deployment)
-        guard restored == good.deployment || restored != bad.deployment else { return }
+        let changesOnlyKey = restored != good.deployment && restored == bad.deployment
+        guard !changesOnlyKey else { return }
         for record in groups where record.trialFailures > 0 && !record.failedBeforeChange {
             removeSuspicions(at: stamp.time) {
                 $0.cause == .failures(of: record.name) && $0.since >= bad.time
             }
         }
         for index in revisions.indices where revisions[index].number > good.number {
-            guard revisions[index].number >= bad.number || revisions[index].deployment == bad.deployment
-            else { continue }
-            revisions[index].isProven = false
+            let hasBadChange = revisions[index].number >= bad.number || revisions[index].deployment == bad.deployment
+            if hasBadChange { revisions[index].isProven = false }
         }
         let fallback = servingFallback?.profile
         add(

@@ -13,7 +13,9 @@ public struct SchedulerInput: Sendable {
     public let now: WallTime
 
     public init(_ state: ReplicatedState, _ seen: Observations, at now: WallTime) {
-        (self.state, self.seen, self.now) = (state, seen, now)
+        self.state = state
+        self.seen = seen
+        self.now = now
     }
 
     public var members: [ConfiguredNode] {
@@ -30,15 +32,15 @@ public struct SchedulerInput: Sendable {
 
     /// The nodes of the cluster. `assumed` overrides what is known about some of them.
     func candidates(assuming assumed: [NodeID: Candidate.Eligibility] = [:]) -> [Candidate] {
-        let (reserved, orphaned) = (reservedNodes, orphanedNodes)
+        let reserved = reservedNodes
+        let orphaned = orphanedNodes
         let suspicion = state.suspicion(at: now)
         let leaving = state.formerLayout.filter(\.role.isEngine).flatMap(\.nodes)
         return members.map { member in
             var known = eligibility(of: member.node)
             let isOpen = [.eligible, .avoided, .recovering].contains(known)
-            if isOpen && reserved.contains(member.node) || known == .eligible && orphaned.contains(member.node) {
-                known = .ineligible
-            }
+            if isOpen, reserved.contains(member.node) { known = .ineligible }
+            if known == .eligible, orphaned.contains(member.node) { known = .ineligible }
             var candidate = member.candidate(assumed[member.node] ?? known)
             candidate.isSecondChoice = leaving.contains(member.node)
             guard !state.runsEngine(on: member.node), !isPinned(member.node) else {
@@ -67,39 +69,56 @@ public struct SchedulerInput: Sendable {
     /// does not run. A serious fault of a die also moves a group that serves.
     private func eligibility(of node: NodeID) -> Candidate.Eligibility {
         let ordered = state.eligibility(of: node)
+        guard ordered != .unusable else { return .unusable }
         let isSuspect = state.taints(of: node, at: now).contains(where: \.isAvoided)
-        let (absence, isOccupied) = (seen.absences[node], seen.occupied.contains(node))
-        guard ordered != .unusable, isSuspect || isOccupied || absence != nil else {
-            return ordered == .eligible && isRecovering(node) && !isPinned(node) ? .recovering : ordered
+        let absence = seen.absences[node]
+        let hasProblem = isSuspect || seen.occupied.contains(node) || absence != nil
+        guard hasProblem else {
+            let mustRecover = ordered == .eligible && isRecovering(node) && !isPinned(node)
+            return mustRecover ? .recovering : ordered
         }
-        let running = state.instances.filter { $0.isRunning && $0.has(node) }
-        let closed = ordered == .eligible ? .ineligible : ordered
-        if isPinned(node) { return closed }
-        if let absence {
-            let isRecent = absence.duration < state.timing.stableView && !state.ranks(of: node).isEmpty
-            // A router that runs on without its agent must not keep an engine from another node.
-            let keeps = running.contains { $0.role != .router || !holdsEngine(node) }
-            if isRecent || keeps { return closed }
-            // A spare may take the rank already, because that ends nothing.
-            return absence.duration < patience(with: node) ? .draining : .unusable
-        }
-        // A router starts within seconds, so it does not keep the ranks of other groups on a suspect.
-        guard running.allSatisfy({ $0.role == .router }) else {
-            if state.nodeFinding(of: node)?.level == .fault, running.allSatisfy(\.takesTraffic) {
-                return .draining
-            }
-            // An engine that serves there may lend the node.
-            return isOccupied || !running.allSatisfy(\.takesTraffic) ? closed : ordered
-        }
-        // A successor would wait there without end, while other groups could lend it nodes.
-        let isUseless =
-            state.taints(of: node, at: now).contains(where: \.isProof)
-            && state.workers.contains(where: \.isRetired)
-        return ordered == .eligible && !isOccupied && !isUseless ? .avoided : .draining
+        if isPinned(node) { return closed(ordered) }
+        if let absence { return eligibility(ofAbsent: node, absence, ordered: ordered) }
+        return eligibility(ofSuspectOrOccupied: node, ordered: ordered)
     }
 
-    /// A group that no longer fits counts too. Otherwise one plan would take the node from it, and the next would give
-    /// it back.
+    /// The node gets no new rank. It keeps those that it has, unless an operator drains it.
+    private func closed(_ ordered: Candidate.Eligibility) -> Candidate.Eligibility {
+        ordered == .eligible ? .ineligible : ordered
+    }
+
+    private func eligibility(ofAbsent node: NodeID, _ absence: Absence, ordered: Candidate.Eligibility)
+        -> Candidate.Eligibility
+    {
+        let running = state.instances.filter { $0.isRunning && $0.has(node) }
+        let isRecent = absence.duration < state.timing.stableView && !state.ranks(of: node).isEmpty
+        // A router that runs on without its agent must not keep an engine from another node.
+        let keeps = running.contains { $0.role != .router || !holdsEngine(node) }
+        if isRecent || keeps { return closed(ordered) }
+        // A spare may take the rank already, because that ends nothing.
+        return absence.duration < patience(with: node) ? .draining : .unusable
+    }
+
+    private func eligibility(ofSuspectOrOccupied node: NodeID, ordered: Candidate.Eligibility) -> Candidate.Eligibility
+    {
+        let running = state.instances.filter { $0.isRunning && $0.has(node) }
+        let isOccupied = seen.occupied.contains(node)
+        // A router starts within seconds, so it does not keep the ranks of other groups on a suspect.
+        if running.contains(where: { $0.role != .router }) {
+            guard running.allSatisfy(\.takesTraffic) else { return closed(ordered) }
+            if state.nodeFinding(of: node)?.level == .fault { return .draining }
+            // An engine that serves there may lend the node.
+            return isOccupied ? closed(ordered) : ordered
+        }
+        guard ordered == .eligible, !isOccupied else { return .draining }
+        // A successor would wait on an unfit node without end, while other groups could lend it nodes.
+        let isUnfit = state.taints(of: node, at: now).contains(where: \.isProof)
+        if isUnfit, state.workers.contains(where: \.isRetired) { return .draining }
+        return .avoided
+    }
+
+    /// Whether the plan has an engine on a node. A group that no longer fits counts too. Otherwise one plan would take
+    /// the node from it, and the next would give it back.
     private func holdsEngine(_ node: NodeID) -> Bool {
         guard let plan = state.plan else { return false }
         return plan.wanted.contains { $0.role.isEngine && plan.nodes(of: $0.name).contains(node) }
@@ -112,13 +131,13 @@ public struct SchedulerInput: Sendable {
             guard case .losses(let count) = taint.cause, !orphanedNodes.contains(node),
                 !state.current.contains(where: { $0.role.isEngine && $0.has(node) })
             else { continue }
-            return count > 1 || !state.ranks(of: node).contains { $0.group.role?.isEngine ?? false }
+            return count > 1 || !state.ranks(of: node).contains { $0.group.role?.isEngine == true }
         }
         return false
     }
 
     private var orphanedNodes: Set<NodeID> {
-        Set(seen.orphans.filter { $0.id.group.role?.isEngine ?? false }.flatMap(\.holders.values))
+        Set(seen.orphans.filter { $0.id.group.role?.isEngine == true }.flatMap(\.holders.values))
     }
 
     /// The nodes of retired engines that still serve. A removed group counts too, as long as no group that stays in its
@@ -126,12 +145,11 @@ public struct SchedulerInput: Sendable {
     private var reservedNodes: Set<NodeID> {
         let serving = state.instances.filter { $0.takesTraffic && $0.role.isEngine }
         let needed = serving.filter { engine in
+            if engine.isRetired { return true }
             let count = state.deployment?.profile.groups(of: engine.role) ?? 0
-            return engine.isRetired
-                || count > 0 && engine.assignment.index >= count
-                    && !serving.contains {
-                        !$0.isRetired && $0.role == engine.role && $0.assignment.index < count
-                    }
+            let isRemoved = count > 0 && engine.assignment.index >= count
+            guard isRemoved else { return false }
+            return !serving.contains { !$0.isRetired && $0.role == engine.role && $0.assignment.index < count }
         }
         return Set(needed.flatMap(\.nodes))
     }
@@ -156,18 +174,18 @@ public struct SchedulerInput: Sendable {
         let eligibility = Dictionary(candidates.map { ($0.node, $0.eligibility) }) { first, _ in
             first
         }
-        let (reserved, orphaned) = (reservedNodes, orphanedNodes)
+        let reserved = reservedNodes
+        let orphaned = orphanedNodes
         for (index, held) in holdings.groups.enumerated() {
             let current = state.current(of: held.group)
             if let current, held.isAssigned, current.role != .store {
                 holdings.groups[index].nodes = nodes(of: current, planned: held.nodes, eligibility)
-            } else if current == nil, held.group.role?.isEngine ?? false {
+            } else if current == nil, held.group.role?.isEngine == true {
                 let givesWay = !held.isAssigned || state.servingPredecessor(of: held.group) != nil
                 holdings.groups[index].nodes = held.nodes.map { node in
-                    guard let node, !(state.cordon(of: node)?.isDraining ?? false),
-                        !orphaned.contains(node),
-                        !givesWay || !reserved.contains(node)
-                    else { return nil }
+                    guard let node, !orphaned.contains(node) else { return nil }
+                    if state.cordon(of: node)?.isDraining == true { return nil }
+                    if givesWay, reserved.contains(node) { return nil }
                     return node
                 }
             }
@@ -193,12 +211,16 @@ public struct SchedulerInput: Sendable {
     ) -> [NodeID?] {
         // A role without nodes gets free nodes before a rank that only should move.
         let hasAllRoles = (state.plan?.unplaced ?? []).allSatisfy { missing in
-            !missing.role.isEngine || state.plan?.groups.contains { $0.role == missing.role } ?? false
+            !missing.role.isEngine || state.plan?.has(missing.role) == true
         }
         var nodes = planned
-        for case (let rank, (let next?, let running)) in zip(planned, instance.nodes).enumerated() {
-            let (old, new) = (eligibility[running] ?? .unusable, eligibility[next] ?? .unusable)
-            let leaves = old == .unusable || (old == .draining || old == .avoided) && new != .unusable && hasAllRoles
+        for (rank, running) in zip(planned.indices, instance.nodes) {
+            guard let next = planned[rank] else { continue }
+            let old = eligibility[running] ?? .unusable
+            let new = eligibility[next] ?? .unusable
+            let shouldMove = old == .draining || old == .avoided
+            let canMove = new != .unusable && hasAllRoles
+            let leaves = shouldMove ? canMove : old == .unusable
             if !leaves { nodes[rank] = running }
         }
         return nodes
@@ -215,7 +237,8 @@ public struct SchedulerInput: Sendable {
         let absences = held.nodes.compactMap { $0.flatMap { seen.absences[$0] } }
         if absences.contains(where: { !$0.hostAnswers }) { return .waiting }
         guard current.hasServed else { return .loading }
-        return current.revision == state.revision && !isNearRankLimit(current) ? .serving : .outdated
+        let isUpToDate = current.revision == state.revision && !isNearRankLimit(current)
+        return isUpToDate ? .serving : .outdated
     }
 
     /// Whether a prefill instance must end if a decode group loads again.
@@ -233,7 +256,8 @@ public struct SchedulerInput: Sendable {
         guard let plan = state.plan, let unplaced = plan.unplaced(group) else { return nil }
         if let borrower = state.borrower(from: group) { return .lent(to: borrower) }
         let idle = members.map(\.node).filter { node in
-            eligibility(of: node) != .eligible && !plan.groups.contains { $0.role.isEngine && $0.rank(of: node) != nil }
+            guard eligibility(of: node) != .eligible else { return false }
+            return !plan.groups.contains { $0.role.isEngine && $0.rank(of: node) != nil }
         }
         return .unplaced(unplaced.reason, idle.map { RejectedSpare($0, reasonAgainst($0)) })
     }

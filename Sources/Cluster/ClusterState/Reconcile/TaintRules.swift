@@ -10,24 +10,22 @@ import Supervision
 struct TaintRules: Rules {
     let situation: Situation
 
-    init(_ situation: Situation) { self.situation = situation }
-
     /// How long a node stays tainted after the gate has last blamed it. Nobody examines a node that the group has left.
     private static let retention = Duration.seconds(600)
+    /// The longest evidence in a taint, because an entry of the Raft log is limited.
+    private static let evidenceLimit = 500
 
     /// A process that does not end keeps the devices of its node. Its group no longer waits for it.
     func followProcesses(_ next: inout ReplicatedState) {
         guard !seen.isPreview else { return }
         for taint in state.taints {
-            guard let shard = taint.stuckShard, seen.absences[taint.node] == nil,
-                !seen.unreported.contains(taint.node),
-                seen.lingering[Leftover(shard, on: taint.node)] == nil
-            else { continue }
-            next.taints.removeAll { $0 == taint }
+            guard let shard = taint.stuckShard else { continue }
+            let hasReport = seen.absences[taint.node] == nil && !seen.unreported.contains(taint.node)
+            let isGone = seen.lingering[Leftover(shard, on: taint.node)] == nil
+            if hasReport, isGone { next.taints.removeAll { $0 == taint } }
         }
-        for (left, time) in seen.lingering.sorted(by: {
-            ($0.key.node, $0.key.shard) < ($1.key.node, $1.key.shard)
-        }) {
+        let lingering = seen.lingering.sorted { ($0.key.node, $0.key.shard) < ($1.key.node, $1.key.shard) }
+        for (left, time) in lingering {
             guard next.stuckShard(on: left.node) == nil, situation.hasPassed(timing.exitLimit, time) else { continue }
             let evidence = "the processes of \(left.shard) do not end"
             next.taint(
@@ -39,7 +37,7 @@ struct TaintRules: Rules {
 
     func followGate(_ next: inout ReplicatedState) {
         next.removeExpiredTaints(at: stamp.time)
-        for group in state.plan?.groups ?? [] {
+        for group in plannedGroups {
             guard let found = seen[group.name].gate.examination else { continue }
             // The findings on a node with an engine may come from that engine.
             let idle = group.nodes.filter { !state.runsEngine(on: $0) }
@@ -53,8 +51,8 @@ struct TaintRules: Rules {
                     removeTaint(node, examinedFor: group, &next)
                     continue
                 }
-                // A driver frees the devices of an ended engine sooner than this.
-                if found.blamedFor[node] ?? .zero >= timing.unresponsiveAfter {
+                // A driver frees the devices of an ended engine within `unresponsiveAfter`.
+                if found.blamedFor[node, default: .zero] >= timing.unresponsiveAfter {
                     suspect(node, of: group, finding, .error, &next)
                 }
             }
@@ -63,12 +61,12 @@ struct TaintRules: Rules {
 
     /// A group leaves the nodes with risks only once, because each move costs another examination.
     func noteRisks(_ next: inout ReplicatedState) {
-        for group in state.plan?.groups ?? [] where state.current(of: group.name) == nil {
-            guard let found = seen[group.name].gate.examination, found.obstacles.isEmpty,
-                !state.taints.contains(where: {
-                    if case .gate(group.name, _, .risk) = $0.cause { true } else { false }
-                })
-            else { continue }
+        for group in plannedGroups where state.current(of: group.name) == nil {
+            guard let found = seen[group.name].gate.examination, found.obstacles.isEmpty else { continue }
+            let hasNotedRisks = state.taints.contains {
+                if case .gate(group.name, _, .risk) = $0.cause { true } else { false }
+            }
+            guard !hasNotedRisks else { continue }
             for node in group.nodes {
                 guard let risk = found.risks.against(node, among: group.nodes).first else {
                     continue
@@ -83,33 +81,35 @@ struct TaintRules: Rules {
     private static let healingTime = Duration.seconds(180)
 
     func followInventories(_ next: inout ReplicatedState) {
-        for (node, seen) in seen.nodeFindings.sorted(by: { $0.key < $1.key }) {
-            let old = state.taints.first { $0.node == node && $0.nodeFinding != nil }
-            var found = seen
-            if found?.level == .passingFault, let old,
-                [.passingFault, .fault].contains(old.nodeFinding?.level),
-                old.effect == .noExecute || situation.hasPassed(Self.healingTime, stamp.time - old.since)
-            {
-                found?.level = .fault
-            }
-            guard found != old?.nodeFinding else { continue }
-            // The figures in the evidence may change with each inventory.
-            if let old, found?.level == old.nodeFinding?.level,
-                !situation.hasPassed(Self.retention, stamp.time - old.since)
-            {
-                continue
-            }
-            next.taints.removeAll { $0 == old }
-            guard let found else { continue }
-            next.taint(node, .impaired(found), at: stamp.time)
-            if [.unfit, .fault].contains(found.level), found.level != old?.nodeFinding?.level {
-                next.note(stamp, .impaired(node, found))
-            }
+        for (node, finding) in seen.nodeFindings.sorted(by: { $0.key < $1.key }) {
+            follow(finding, of: node, &next)
         }
         for record in state.groups {
             guard let errors = seen[record.name].errorsWhileServing, errors != record.harmlessErrors else { continue }
             next.update(record.name) { $0.harmlessErrors = errors }
         }
+    }
+
+    /// Makes the taint of a node agree with what its inventory says.
+    private func follow(_ reported: NodeFinding?, of node: NodeID, _ next: inout ReplicatedState) {
+        let old = state.taints.first { $0.node == node && $0.nodeFinding != nil }
+        var found = reported
+        if found?.level == .passingFault, let old, hasFailedToHeal(old) { found?.level = .fault }
+        guard found != old?.nodeFinding else { return }
+        let keepsLevel = found?.level == old?.nodeFinding?.level
+        // The figures in the evidence may change with each inventory, so they are renewed only after `retention`.
+        if keepsLevel, let old, !situation.hasPassed(Self.retention, stamp.time - old.since) { return }
+        next.taints.removeAll { $0 == old }
+        guard let found else { return }
+        next.taint(node, .impaired(found), at: stamp.time)
+        let isSerious = found.level == .unfit || found.level == .fault
+        if isSerious, !keepsLevel { next.note(stamp, .impaired(node, found)) }
+    }
+
+    private func hasFailedToHeal(_ taint: Taint) -> Bool {
+        let level = taint.nodeFinding?.level
+        guard level == .passingFault || level == .fault else { return false }
+        return taint.effect == .noExecute || situation.hasPassed(Self.healingTime, stamp.time - taint.since)
     }
 
     /// A finding between nodes does not show which one is wrong. While it lasts, it counts like failed starts on all of
@@ -118,13 +118,11 @@ struct TaintRules: Rules {
         _ nodes: [NodeID], of group: Assignment, _ found: Gate.Examination, _ next: inout ReplicatedState
     ) {
         let interval = timing.obstacleLimit / 2
-        let last = state.record(of: group.name).series.failures.last?.time
-        let isBetweenNodes = found.obstacles.contains {
-            $0.node == nil || ![.weights, .versions].contains($0.check)
-        }
-        guard group.role.isEngine, isBetweenNodes, found.hasBlocked(group.nodes, for: interval),
-            last.map({ stamp.time - $0 >= interval }) ?? true, state.hasServed(group.name)
-        else { return }
+        let isBetweenNodes = found.obstacles.contains { $0.node == nil || !$0.isAboutWeightsOrVersions }
+        guard group.role.isEngine, isBetweenNodes else { return }
+        guard found.hasBlocked(group.nodes, for: interval), state.hasServed(group.name) else { return }
+        let lastFailure = state.record(of: group.name).series.failures.last?.time
+        if let lastFailure, stamp.time - lastFailure < interval { return }
         next.changeSeries(of: group.name, at: stamp.time) { $0.suspect(nodes, at: stamp.time) }
     }
 
@@ -141,7 +139,7 @@ struct TaintRules: Rules {
         guard !isRecent else { return }
         next.taint(
             node,
-            .gate(of: group.name, evidence: finding.text.shortened(to: 500), result),
+            .gate(of: group.name, evidence: finding.text.shortened(to: Self.evidenceLimit), result),
             at: stamp.time,
             for: Self.retention)
     }
@@ -155,8 +153,9 @@ struct TaintRules: Rules {
             else {
                 return false
             }
-            return other == group.name
-                || result == .error && group.role.isEngine && state.plan?.group(other)?.rank(of: node) == nil
+            if other == group.name { return true }
+            let hasOtherLeft = state.plan?.group(other)?.rank(of: node) == nil
+            return result == .error && group.role.isEngine && hasOtherLeft
         }
         if next.taints.contains(where: isRefuted) { next.taints.removeAll(where: isRefuted) }
     }

@@ -49,7 +49,6 @@ extension OrderConsequence {
         case .handedOver: "leadership was handed over. \(watchMembers)"
         }
     }
-
 }
 
 extension OrderConsequence.Fact {

@@ -26,13 +26,28 @@ public struct RestartSummary: Codable, Hashable, Sendable {
     public let totalSeconds: Double?
 
     public init(_ record: RestartRecord) {
-        (group, endedGeneration, generation) = (record.group, record.ended, record.launched)
-        (epoch, cause, why) = (record.epoch, record.kind, record.reason.text)
-        (node, rank) = (record.reason.place?.node, record.reason.place?.rank)
-        (failure, die) = (record.failure, record.die)
-        askedBy = record.isOrdered ? "operator" : record.leader.map { "leader \($0)" } ?? "leader"
-        (failedAt, detectedAt, stoppedAt) = (record.failedAt, record.detectedAt, record.stoppedAt)
-        (launchedAt, readyAt) = (record.launchedAt, record.readyAt)
+        group = record.group
+        endedGeneration = record.ended
+        generation = record.launched
+        epoch = record.epoch
+        cause = record.kind
+        why = record.reason.text
+        node = record.reason.place?.node
+        rank = record.reason.place?.rank
+        failure = record.failure
+        die = record.die
+        if record.isOrdered {
+            askedBy = "operator"
+        } else if let leader = record.leader {
+            askedBy = "leader \(leader)"
+        } else {
+            askedBy = "leader"
+        }
+        failedAt = record.failedAt
+        detectedAt = record.detectedAt
+        stoppedAt = record.stoppedAt
+        launchedAt = record.launchedAt
+        readyAt = record.readyAt
         seconds = NamedValues(
             RestartRecord.Part.allCases.map {
                 ($0.rawValue, record.duration(of: $0)?.publishedSeconds)

@@ -1,0 +1,108 @@
+// What all rules of one `reconcile` share: their input, their reports, and the questions that several of them ask.
+
+import Base
+import Planning
+import Profiles
+import Supervision
+
+/// The input of one `reconcile`, and what its rules wait for. It is a class, so that the rules share one large value.
+final class Situation {
+    let nodes: SchedulerInput
+    let deployment: Deployment
+    /// A cache. It changes no result of `schedule`.
+    private(set) var plans: KnownPlans
+
+    // These become the properties of `Decision` with the same names. The rules write them, and never read them.
+    var waits: [GroupName: Wait] = [:]
+    var held: [GroupName: GroupWait]?
+    private(set) var dueIn: Duration?
+
+    init(
+        _ state: ReplicatedState, _ deployment: Deployment, _ seen: Observations, at now: WallTime, plans: KnownPlans
+    ) {
+        nodes = SchedulerInput(state, seen, at: now)
+        self.deployment = deployment
+        self.plans = plans
+    }
+
+    /// Makes the leader decide again when `elapsed` reaches `limit`. It does nothing if that time is over.
+    func decideAgain(at limit: Duration, elapsed: Duration) {
+        guard elapsed < limit else { return }
+        dueIn = min(dueIn ?? .forever, limit - elapsed)
+    }
+
+    /// Whether `elapsed` has reached `limit`. If not, the leader decides again when it has. So a rule asks this after
+    /// its other conditions, or the leader wakes for nothing.
+    func hasPassed(_ limit: Duration, _ elapsed: Duration) -> Bool {
+        decideAgain(at: limit, elapsed: elapsed)
+        return elapsed >= limit
+    }
+
+    /// `hasPassed` for a point in time.
+    func hasCome(_ time: WallTime) -> Bool { hasPassed(time - nodes.now, .zero) }
+
+    func schedule(_ deployment: Deployment, on candidates: [Candidate], keeping holdings: Holdings) -> Plan {
+        plans.schedule(deployment, on: candidates, keeping: holdings)
+    }
+}
+
+/// Rules about one subject. They read the situation by these short names.
+protocol Rules {
+    var situation: Situation { get }
+}
+
+extension Rules {
+    var state: ReplicatedState { situation.nodes.state }
+    var seen: Observations { situation.nodes.seen }
+    var stamp: Stamp { Stamp(situation.nodes.now) }
+    var deployment: Deployment { situation.deployment }
+    var timing: Timing { situation.deployment.policy.timing }
+    /// The engine roles of `deployment`.
+    var roles: [Role] { deployment.profile.roles.map(\.role) }
+    /// The groups that have nodes in the agreed plan.
+    var plannedGroups: [Assignment] { state.plan?.groups ?? [] }
+
+    /// The instances about which the rules may decide. A group with an orphan waits for its adoption.
+    var supervised: [Instance] {
+        state.instances.filter { instance in
+            guard instance.isRunning else { return false }
+            return instance.isRetired || !hasOrphan(instance.name)
+        }
+    }
+
+    /// Whether test requests are sent, and are known to suit the deployment.
+    var hasTests: Bool {
+        timing.canaryInterval != nil && state.revisions.contains { $0.rightAnswers != nil }
+    }
+
+    /// Whether an instance has given a right answer. Where no test can show that, the probe must do.
+    func hasAnswered(_ instance: Instance) -> Bool {
+        let isTested = hasTests && instance.role.isEngine
+        return isTested ? instance.hasPassed : instance.servesSince != nil
+    }
+
+    /// Whether another group of the role gets requests, has given a right answer, and nothing speaks against it.
+    func hasHealthyPeer(_ name: GroupName) -> Bool {
+        state.workers.contains { peer in
+            guard peer.name != name, peer.role == name.role else { return false }
+            return seen[peer].verdict.isHealthy && hasAnswered(peer)
+        }
+    }
+
+    /// Whether the launch gate has blocked a group on its planned nodes for `obstacleLimit`.
+    func isBlockedTooLong(_ group: Assignment) -> Bool {
+        guard let examination = seen[group.name].gate.examination else { return false }
+        return examination.hasBlocked(group.nodes, for: timing.obstacleLimit)
+    }
+
+    /// The plan that would follow from a change of the state.
+    func plan(afterChange change: (inout ReplicatedState) -> Void) -> Plan {
+        var changed = state
+        change(&changed)
+        let nodes = SchedulerInput(changed, seen, at: stamp.time)
+        let candidates = nodes.candidates()
+        return situation.schedule(deployment, on: candidates, keeping: nodes.holdings(on: candidates))
+    }
+
+    func hasOrphan(_ group: GroupName) -> Bool { seen.orphans.contains { $0.id.group == group } }
+}
