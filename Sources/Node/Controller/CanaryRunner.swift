@@ -10,15 +10,22 @@ import WireProtocol
 
 /// Tests the engines and the routers that have served.
 struct CanaryRunner: Sendable {
+    /// The maximum number of groups that a warning names.
+    private static let namedGroupLimit = 8
+
     private(set) var canary = Canary()
     private(set) var analysis = CanaryAnalysis()
     private(set) var notes: [NodeNote] = []
-    /// By revision. A profile needs long to tell them.
+    /// The `PassShape` of each tested revision. It is kept because `Profile.arguments(of:)` is slow.
     private var shapes: [UInt64: PassShape] = [:]
 
     mutating func step(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
-        guard let interval = cluster.timing.canaryInterval else { return self = Self() }
-        let (state, reader) = (cluster.state, ReportReading(cluster: cluster))
+        guard let interval = cluster.timing.canaryInterval else {
+            self = Self()
+            return
+        }
+        let state = cluster.state
+        let reader = ReportReading(cluster: cluster)
         let tested = state.running.compactMap { engine($0, reader) }
         shapes = shapes.filter { number, _ in tested.contains { $0.revision == number } }
         canary.isPrefillDraining = state.retired.contains {
@@ -27,8 +34,10 @@ struct CanaryRunner: Sendable {
         canary.watch(
             tested,
             canPair: { prefill, decode in
-                let pair = [prefill.id, decode.id].compactMap(state.instance)
-                return pair.count == 2 && state.canPair(pair[0], pair[1])
+                guard let first = state.instance(prefill.id), let second = state.instance(decode.id) else {
+                    return false
+                }
+                return state.canPair(first, second)
             }, at: cluster.now)
         for call in canary.calls(every: interval, at: cluster.now) { send(call, cluster, &steps) }
         analysis.judge(canary, cluster.timing, at: cluster.now, wall: cluster.wall)
@@ -57,7 +66,11 @@ struct CanaryRunner: Sendable {
 
     private func send(_ call: CanaryCall, _ cluster: ClusterKnowledge, _ steps: inout StepQueue) {
         guard let node = sender(of: call.route, cluster) else { return }
-        steps.act(node == cluster.local ? .callCanary(call) : .send(WireMessage.test(call).frame, to: node))
+        if node == cluster.local {
+            steps.act(.callCanary(call))
+        } else {
+            steps.act(.send(WireMessage.test(call).frame, to: node))
+        }
     }
 
     /// Nil if the instance is not tested: it does not serve yet, or its end is being decided for another reason.
@@ -65,11 +78,13 @@ struct CanaryRunner: Sendable {
         guard instance.hasServed, instance.stage != .withdrawn, instance.role != .store else {
             return nil
         }
-        let (state, group) = (reader.state, reader.view(of: instance))
+        let state = reader.state
+        let group = reader.view(of: instance)
         let master = group.ranks.first?.report
-        guard !group.isBroken(at: reader.now),
-            instance.role.isEngine || instance.isCurrent && master?.isHealthy ?? false
-        else { return nil }
+        guard !group.isBroken(at: reader.now) else { return nil }
+        if !instance.role.isEngine {
+            guard instance.isCurrent, master?.isHealthy == true else { return nil }
+        }
         var engine = state.canaryEngine(of: instance)
         engine.shape = shape(of: instance, state)
         engine.blocked = group.blockedEvidence
@@ -99,13 +114,13 @@ struct CanaryRunner: Sendable {
     }
 
     private func warnings(_ cluster: ClusterKnowledge) -> [CanaryWarning] {
-        let state = cluster.state
-        let unmeasured = state.current.filter { instance in
-            instance.role.isEngine
-                && cluster.reports[instance.nodes[0]]?.metrics.contains {
-                    $0.shard.id == instance.id && $0.reading == .off
-                } ?? false
-        }
-        return unmeasured.isEmpty ? [] : [.noMetrics(unmeasured.prefix(8).map(\.name))]
+        let unmeasured = cluster.state.current.filter { $0.role.isEngine && hasMetricsOff($0, cluster) }
+        guard !unmeasured.isEmpty else { return [] }
+        return [.noMetrics(unmeasured.prefix(Self.namedGroupLimit).map(\.name))]
+    }
+
+    private func hasMetricsOff(_ instance: Instance, _ cluster: ClusterKnowledge) -> Bool {
+        guard let report = cluster.reports[instance.nodes[0]] else { return false }
+        return report.metrics.contains { $0.shard.id == instance.id && $0.reading == .off }
     }
 }

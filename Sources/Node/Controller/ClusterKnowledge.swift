@@ -21,7 +21,7 @@ struct ClusterKnowledge: NodePart, Sendable {
     private(set) var findings: [NodeID: NodeLogFindings] = [:]
     /// The last inventory that each node sent. The entry of a dead node is kept.
     private(set) var inventories: [NodeID: SentInventory] = [:]
-    /// These inventories, as far as this version can read them.
+    /// `inventories`, as far as this version can read them.
     private(set) var examinations: [NodeID: NodeExamination] = [:]
     /// When an operator has last told this leader to start the whole deployment.
     var startOrderedAt: Instant?
@@ -40,7 +40,8 @@ struct ClusterKnowledge: NodePart, Sendable {
         if new.contacts != view.contacts {
             for node in view.contacts.everyone.map(\.node) where !new.contacts.contains(node) {
                 forgetReports(of: node)
-                (inventories[node], examinations[node]) = (nil, nil)
+                inventories[node] = nil
+                examinations[node] = nil
             }
         }
         view = new
@@ -51,7 +52,7 @@ struct ClusterKnowledge: NodePart, Sendable {
         switch message {
         case .report(let report):
             guard view.contacts.contains(sender) else { return }
-            // Write only a change. An unchanged table shares its storage with the basis, so comparing them is fast.
+            // Write only a change. An unchanged table shares its storage with `Controller.Basis` and compares fast.
             let relevant = view.relevantPart(of: report)
             if relevantReports[sender] != relevant { relevantReports[sender] = relevant }
             reports[sender] = report
@@ -83,27 +84,38 @@ struct ClusterKnowledge: NodePart, Sendable {
     /// A leader does not know the agreed state until the first entry of its own term is applied.
     var knowsWhatIsAgreed: Bool { view.agreed.isCaughtUp && view.agreed.term == term }
 
+    /// How long this node has led in `term`.
+    var leadsFor: Duration { now - reportTimes.since }
+
+    /// Until this time, a new leader waits for the nodes that have not reported.
+    var planGraceEnd: Instant { reportTimes.since + timing.planGrace }
+
     /// The nodes that this leader cannot reach, sorted by name.
     var unreachable: [NodeID] {
-        view.contacts.names.filter {
-            $0 != local && view.isLive($0) && view.unreachableSince($0) != nil
-        }.sorted()
+        liveMembers.filter { $0 != local && view.unreachableSince($0) != nil }.sorted()
     }
 
     /// The members that are not known to be gone, including those that only other nodes can reach.
     private var liveMembers: [NodeID] { view.contacts.names.filter { view.isLive($0) } }
 
-    /// Whether each of these members has contacted this leader.
+    /// Whether each of `liveMembers` has contacted this leader.
     var hasHeardLiveMembers: Bool { liveMembers.allSatisfy { findings[$0] != nil } }
 
     /// The shards of a group that still exist on nodes, except those of its current instance and of retired ones.
     func leftovers(of record: GroupRecord) -> [Leftover] {
-        view.contacts.everyone.flatMap { node in
-            (reports[node.node]?.shards ?? []).filter {
-                $0.shard.group == record.name && !$0.state.isOver && $0.formerCluster == nil
-                    && !(state.instance($0.shard.id).map { $0.isRetired || $0.isRunning } ?? false)
-            }.map { Leftover($0.shard, on: node.node) }
+        var found: [Leftover] = []
+        for contact in view.contacts.everyone {
+            for report in reports[contact.node]?.shards ?? [] where report.shard.group == record.name {
+                if isLeftover(report) { found.append(Leftover(report.shard, on: contact.node)) }
+            }
         }
+        return found
+    }
+
+    private func isLeftover(_ report: ShardReport) -> Bool {
+        guard !report.state.isOver, report.formerCluster == nil else { return false }
+        guard let instance = state.instance(report.shard.id) else { return true }
+        return !instance.isRetired && !instance.isRunning
     }
 
     /// The last inventory that a node sent to the leader, even if the node is gone now.

@@ -20,22 +20,32 @@ struct Conditions: Sendable {
 
     /// The summary of exactly this instance. Nil if it was not judged yet.
     subscript(instance: Instance) -> GroupSummary? {
-        retired.first { $0.group == instance.name && $0.generation == instance.generation }
-            ?? current[instance.name].flatMap { $0.generation == instance.generation ? $0 : nil }
+        let ofRetired = retired.first { $0.group == instance.name && $0.generation == instance.generation }
+        if let ofRetired { return ofRetired }
+        guard let summary = current[instance.name], summary.generation == instance.generation else { return nil }
+        return summary
     }
 
-    /// Those of retired instances come last.
+    /// The summaries of the groups by name, followed by those of retired instances.
     var all: [GroupSummary] { current.keys.sorted().compactMap { current[$0] } + retired }
 
     mutating func update(
         _ cluster: ClusterKnowledge, _ decision: Decision, _ observer: Observer,
-        _ gates: GateRunner,
-        steps: inout StepQueue
+        _ gates: GateRunner, steps: inout StepQueue
     ) {
-        let (state, before) = (cluster.state, (current: current, obstructedSince: obstructedSince))
-        (current, retired, obstructedSince) = ([:], [], [:])
+        let previous = self
+        current = [:]
+        retired = []
+        obstructedSince = [:]
         held = decision.held ?? held
-        for instance in state.instances {
+        addInstances(cluster, decision, observer, gates)
+        addWaitingGroups(cluster, decision, gates, previous: previous, steps: &steps)
+    }
+
+    private mutating func addInstances(
+        _ cluster: ClusterKnowledge, _ decision: Decision, _ observer: Observer, _ gates: GateRunner
+    ) {
+        for instance in cluster.state.instances {
             guard let judgement = observer.judgements[instance.id] else { continue }
             var summary = summary(of: instance, judgement, gates, cluster)
             summary.tests = observer.tests[instance.id]
@@ -48,6 +58,14 @@ struct Conditions: Sendable {
                 current[instance.name] = summary
             }
         }
+    }
+
+    private mutating func addWaitingGroups(
+        _ cluster: ClusterKnowledge, _ decision: Decision, _ gates: GateRunner, previous: Conditions,
+        steps: inout StepQueue
+    ) {
+        let state = cluster.state
+        let limit = cluster.timing.obstacleLimit
         for name in state.plan?.names ?? [] {
             guard let wait = decision.waits[name] else { continue }
             var summary = GroupSummary(
@@ -57,13 +75,15 @@ struct Conditions: Sendable {
             summary.generation = state.record(of: name).generation
             let isTakingOver = GateRules(cluster: cluster).isTakingOver(gates[name])
             if case .waits(let obstacle, _) = wait.reason, obstacle.isOfGate, !isTakingOver {
-                let (since, limit) = (before.obstructedSince[name] ?? cluster.now, cluster.timing.obstacleLimit)
+                let since = previous.obstructedSince[name] ?? cluster.now
                 obstructedSince[name] = since
                 if cluster.now - since >= limit {
-                    (summary.reason, summary.needsOperator) = (.obstructed(obstacle, longerThan: limit), true)
+                    summary.reason = .obstructed(obstacle, longerThan: limit)
+                    summary.needsOperator = true
                 }
             }
-            if summary.needsOperator, !(before.current[name]?.needsOperator ?? false), let reason = summary.reason {
+            let wasLogged = previous.current[name]?.needsOperator == true
+            if summary.needsOperator, !wasLogged, let reason = summary.reason {
                 steps.log(.error, "\(name) cannot be launched: it waits \(reason.text)")
             }
             current[name] = summary
@@ -73,15 +93,15 @@ struct Conditions: Sendable {
     private func summary(
         of instance: Instance, _ judgement: GroupDecision, _ gates: GateRunner, _ cluster: ClusterKnowledge
     ) -> GroupSummary {
-        var (condition, reason) = (judgement.condition, judgement.reason)
+        var condition = judgement.condition
+        var reason = judgement.reason
         // During a pause, a failed generation is not stopped.
         if judgement.end != nil, cluster.state.pause != nil { condition = .down }
         if case .ejected(let finding) = instance.stage, [.ready, .degraded].contains(condition) {
             let newest = if case .failsTests(let new, _) = reason { new } else { finding }
-            (condition, reason) = (.degraded, .failsTests(newest, isEjected: true))
-        } else if condition == .ready, instance.isCurrent,
-            let wait = held[instance.name] ?? (instance.isPending ? .admission : nil)
-        {
+            condition = .degraded
+            reason = .failsTests(newest, isEjected: true)
+        } else if condition == .ready, let wait = reasonToHoldBack(instance) {
             reason = .heldBack(wait)
         }
         var summary = GroupSummary(
@@ -91,6 +111,12 @@ struct Conditions: Sendable {
         summary.until = judgement.until.map { cluster.wall.second(of: $0, at: cluster.now) }
         summary.generation = instance.generation
         return summary
+    }
+
+    private func reasonToHoldBack(_ instance: Instance) -> GroupWait? {
+        guard instance.isCurrent else { return nil }
+        if let wait = held[instance.name] { return wait }
+        return instance.isPending ? .admission : nil
     }
 }
 

@@ -30,6 +30,7 @@ struct Controller: Sendable {
     private var idle = IdleWatch()
     private(set) var publisher: ViewPublisher
     private var generator: SeededGenerator
+    /// What the last decision was based on. `isIdle(at:)` compares it with the present.
     private var basis: Basis?
     /// The last observations of the instances, for the preview of an order.
     private var instanceFacts: [InstanceID: InstanceFacts] = [:]
@@ -73,7 +74,8 @@ struct Controller: Sendable {
         idle.update(cluster)
         seen.isIdle = idle.isIdle
         let decision = reconciler.reconcile(cluster.state, seen, at: cluster.wall)
-        (instanceFacts, planWait) = (seen.instances, planWait(decision, seen))
+        instanceFacts = seen.instances
+        planWait = planWait(decision, seen)
         decisionDue = decision.dueIn.map { cluster.now + $0 }
         gates.examine(for: decision, cluster, conditions: conditions, steps: &steps, using: &generator)
         conditions.update(cluster, decision, observer, gates, steps: &steps)
@@ -83,37 +85,44 @@ struct Controller: Sendable {
             commit(decision.next, record)
         }
         if decision.next == nil { publisher.forecast(cluster, seen) }
-        publisher.withheld = decision.withheld
-        publisher.step(cluster, conditions: conditions, steps: &steps)
+        publisher.step(cluster, conditions: conditions, withheld: decision.withheld, steps: &steps)
         basis = Basis(self)
     }
 
-    /// Who leads and who is present comes first, because decisions read it.
+    /// Proposes at most one transaction. A change by `recordMembers` or `seed` goes first and alone, because `decided`
+    /// was computed without it. Otherwise the oldest order and the leader's own changes take turns.
     private mutating func commit(_ decided: ReplicatedState?, _ record: OutageRecorder.Record?) {
         let stamp = Stamp(cluster.wall)
         var next = cluster.state
         roster.recordMembers(cluster, in: &next)
         // The leader's file seeds the first deployment. After that, only an operator changes it.
         next.seed(cluster.configuration.deployment, from: cluster.local, stamp)
-        guard next == cluster.state else { return steps.commit(next) }
+        guard next == cluster.state else {
+            steps.commit(next)
+            return
+        }
         next = decided ?? next
         if let record {
             next.recordService(record.service, record.capacity, since: record.since, stamp)
         }
         next.countFailedRequests(failures.unrecorded)
         let hasChange = decided != nil || record != nil || failures.unrecorded > 0
-        if isOrdersTurn || !hasChange, orders.commitNext(cluster, steps: &steps) {
+        let mayCommitOrder = isOrdersTurn || !hasChange
+        if mayCommitOrder, !orders.isEmpty {
+            orders.commitNext(cluster, steps: &steps)
             isOrdersTurn = false
         } else if hasChange {
-            (isOrdersTurn, failures.unrecorded) = (true, 0)
+            isOrdersTurn = true
+            failures.markRecorded()
             steps.commit(next)
             logNewSuspects(in: next)
         }
     }
 
     private mutating func logNewSuspects(in next: ReplicatedState) {
-        for taint in next.taints
-        where taint.isSuspicion && !cluster.state.taints.contains(where: { $0.node == taint.node && $0.isSuspicion }) {
+        for taint in next.taints where taint.isSuspicion {
+            let wasSuspect = cluster.state.taints.contains { $0.node == taint.node && $0.isSuspicion }
+            guard !wasSuspect else { continue }
             steps.log(.warning, "\(taint.node) is passed over where another node can run a rank: \(taint.cause.text)")
         }
     }
@@ -122,24 +131,26 @@ struct Controller: Sendable {
         switch decision.planWait {
         case .invalid(let error): return .invalid(error)
         case .absentNodes:
-            let end = cluster.reportTimes.since + cluster.timing.planGrace
-            return .absentNodes(
-                seen.members.map(\.node).filter { seen.absences[$0] != nil },
-                until: cluster.wall.second(of: end, at: cluster.now))
+            let absent = seen.members.map(\.node).filter { seen.absences[$0] != nil }
+            return .absentNodes(absent, until: cluster.wall.second(of: cluster.planGraceEnd, at: cluster.now))
         case nil: return OrphanGenerations(cluster: cluster).waitBeforeFirstPlan
         }
     }
 
     /// Whether nothing is due, and nothing has changed since the last decision.
     func isIdle(at now: Instant) -> Bool {
-        nextDeadline.map { $0 > now } != false && basis == Basis(self)
+        if let due = nextDeadline, due <= now { return false }
+        return basis == Basis(self)
     }
 
     /// When to decide again even if nothing happened.
     var nextDeadline: Instant? {
         guard cluster.knowsWhatIsAgreed else { return nil }
-        let next = earlier(publisher.nextDeadline, earlier(decisionDue, roster.nextDeadline))
-        return earlier(next, earlier(service.nextDeadline, earlier(observer.nextDeadline, gates.nextDeadline)))
+        var next = earlier(publisher.nextDeadline, decisionDue)
+        next = earlier(next, roster.nextDeadline)
+        next = earlier(next, service.nextDeadline)
+        next = earlier(next, observer.nextDeadline)
+        return earlier(next, gates.nextDeadline)
     }
 
     /// Everything that the next step depends on, except the time. Most inputs change none of it.
@@ -156,7 +167,6 @@ struct Controller: Sendable {
         let askers: [Recipient]
         let testChanges: Int
         let gates: [GroupName: LaunchGate]
-
         let inFlight: Set<ProposalSubject>
 
         init(_ controller: Controller) {
@@ -173,18 +183,17 @@ struct Controller: Sendable {
             askers = controller.orders.askers
             testChanges = controller.canary.canary.changes
             gates = controller.gates.gates
-
             inFlight = controller.steps.inFlight
         }
     }
 
     /// The leader's notes for operators.
     var notes: [NodeNote] {
+        var own: [NodeNote] = []
+        if let wait = planWait { own.append(.planWaits(wait)) }
         let unreachable = cluster.unreachable
-        return [
-            planWait.map { .planWaits($0) },
-            unreachable.isEmpty ? nil : .unreachable(unreachable),
-        ].compactMap { $0 } + canary.notes
+        if !unreachable.isEmpty { own.append(.unreachable(unreachable)) }
+        return own + canary.notes
     }
 
     // MARK: - Events and orders between steps

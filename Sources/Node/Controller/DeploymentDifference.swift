@@ -43,8 +43,8 @@ struct DeploymentPreview: ClusterReader {
 
     /// What a deployment would change, or why it would be refused.
     func answer(for new: Deployment) -> PeerAnswer {
-        (admission.notAllowed(new) ?? admission.mismatch(of: new)).map { .refused($0) }
-            ?? .document(Document(difference(to: new)))
+        if let refusal = admission.refusal(toDeploy: new) { return .refused(refusal) }
+        return .document(Document(difference(to: new)))
     }
 
     private func difference(to new: Deployment) -> DeploymentDifference {
@@ -64,8 +64,10 @@ struct DeploymentPreview: ClusterReader {
         guard running != group else { return .init(group: group.name, change: .none) }
         // Both launches use the same generation, so that its dist-init port does not count as a difference.
         let generation = running == nil ? record.nextGeneration : record.generation
-        let old = current.flatMap { state.deployment(ofRevision: $0.revision) }
-        let before = running.flatMap { old?.specs(of: $0, generation, interface: configuration.interface) } ?? []
+        var before: [LaunchSpec] = []
+        if let current, let old = state.deployment(ofRevision: current.revision) {
+            before = old.specs(of: current.assignment, generation, interface: configuration.interface)
+        }
         let after = new.specs(of: group, generation, interface: configuration.interface)
         let ranks = (0..<max(before.count, after.count)).map { rank in
             let old = rank < before.count ? before[rank] : nil

@@ -11,6 +11,9 @@ import WireProtocol
 struct Diagnoses: ClusterReader {
     let cluster: ClusterKnowledge
 
+    /// A log line may explain a hang if it was written at most this long before the hang began.
+    private static let hangLookback = Duration.seconds(10)
+
     /// The log findings of all ranks of an instance. Their times are converted to this node's clock.
     func rankFindings(_ instance: Instance) -> [RankFinding] {
         instance.assignment.ranks.enumerated().flatMap { index, planned -> [RankFinding] in
@@ -34,16 +37,21 @@ struct Diagnoses: ClusterReader {
             hasServed: instance.servesSince != nil)
     }
 
-    /// The cause of a hang that began at that time. Blocked processes come before any log line. A line counts only if
-    /// it was written since then, and if its kind can explain a hang: failed requests only follow from one.
+    /// The cause of a hang that began at `since`. A stopped process comes before all other findings.
     private func diagnosis(of instance: Instance, hangingSince since: WallTime) -> FailureDiagnosis? {
-        let limit = EndTime(since + .seconds(-10)).microsecondsSinceEpoch
-        return diagnosis(of: instance) { $0.finding.kind == FailureKind.stopped.id }
-            ?? diagnosis(of: instance) {
-                $0.finding.kind == FailureKind.inKernel.id
-                    || $0.time.earliest >= limit
-                        && [.cause, .witness].contains(FailureKind.named($0.finding.kind).role)
-            }
+        let stopped = diagnosis(of: instance) { $0.finding.kind == FailureKind.stopped.id }
+        if let stopped { return stopped }
+        return diagnosis(of: instance) { canExplainHang($0, since: since) }
+    }
+
+    /// A process that is blocked in the kernel always counts. A log line must be recent, and must be a cause or a
+    /// witness: failed requests only follow from a hang.
+    private func canExplainHang(_ found: RankFinding, since: WallTime) -> Bool {
+        if found.finding.kind == FailureKind.inKernel.id { return true }
+        let oldest = EndTime(since + (Duration.zero - Self.hangLookback)).microsecondsSinceEpoch
+        guard found.time.earliest >= oldest else { return false }
+        let role = FailureKind.named(found.finding.kind).role
+        return role == .cause || role == .witness
     }
 
     /// The tests themselves explain an error or a wrong text better than a log does.
@@ -76,10 +84,10 @@ struct Diagnoses: ClusterReader {
     /// Corrects the cause if the blamed rank only reports that another rank failed before it, and one node is absent.
     /// The rank on the absent node then counts as the first failure. Its log gives the reason once its agent is back.
     private func blamed(_ cause: EndCause, _ instance: Instance) -> EndCause {
-        guard cause.kind == .failure, let failed = cause.rank, let found = cause.diagnosis,
-            found.rank == failed, FailureKind.named(found.kind).role == .consequence,
-            let lost = instance.nodes.firstIndex(where: { absentSince($0) != nil })
-        else { return cause }
+        guard cause.kind == .failure, let failed = cause.rank, let found = cause.diagnosis else { return cause }
+        let reportsOtherFailure = found.rank == failed && FailureKind.named(found.kind).role == .consequence
+        guard reportsOtherFailure else { return cause }
+        guard let lost = instance.nodes.firstIndex(where: { absentSince($0) != nil }) else { return cause }
         let place = RankPlace(NodeRank(lost), on: instance.nodes[lost])
         var blamed = EndCause(.accused(place, seen: cause.reason), logTail: cause.logTail)
         blamed.diagnosis = lossDiagnosis(blamed)
@@ -89,14 +97,12 @@ struct Diagnoses: ClusterReader {
     /// The diagnosis of the newest generation, if it says more than the agreed one. This needs the findings of all
     /// members, because a missing node may be the cause.
     func betterDiagnosis(of record: GroupRecord) -> FailureDiagnosis? {
-        guard let failure = record.failureOfLatest,
-            // After a hang, the logs show only what the signals of the agents have caused.
-            !failure.cause.reason.isHang,
-            members.allSatisfy({ cluster.findings[$0.node] != nil }),
-            let found = state.instance(record.id).flatMap({ diagnosis(of: $0) }),
-            found.says(moreThan: failure.cause.diagnosis)
-        else { return nil }
-        return found
+        guard let failure = record.failureOfLatest else { return nil }
+        // After a hang, the logs show only what the signals of the agents have caused.
+        guard !failure.cause.reason.isHang else { return nil }
+        guard members.allSatisfy({ cluster.findings[$0.node] != nil }) else { return nil }
+        guard let instance = state.instance(record.id), let found = diagnosis(of: instance) else { return nil }
+        return found.says(moreThan: failure.cause.diagnosis) ? found : nil
     }
 
     // MARK: - Times of failures
@@ -107,8 +113,8 @@ struct Diagnoses: ClusterReader {
         switch cause.kind {
         case .nodeLost:
             // The time since which the agent does not answer. The node may have failed somewhat earlier.
-            return cause.node.flatMap { absentSince($0) }.flatMap { view.wall(at: $0) }
-                ?? failedAt(cause.rank, on: cause.node, instance)
+            if let node = cause.node, let since = absentSince(node), let time = view.wall(at: since) { return time }
+            return failedAt(cause.rank, on: cause.node, instance)
         case .failure: return failedAt(cause.rank, on: cause.node, instance)
         case .planChanged, .byOperator, .dependency: return nil
         }

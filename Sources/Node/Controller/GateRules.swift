@@ -22,14 +22,18 @@ struct GateRules: ClusterReader {
         return scope
     }
 
-    /// `start` tells that the scripts end on purpose. An old order says nothing about their next restart.
+    /// Whether the gate need not wait `ScriptWatch.quietTime` for a restart of the operator's scripts. A recent `start`
+    /// order tells that the scripts end on purpose. An old order says nothing about their next restart.
     var skipsQuietTime: Bool {
-        cluster.startOrderedAt.map { now - $0 < ScriptWatch.quietTime } ?? false
+        guard let orderedAt = cluster.startOrderedAt else { return false }
+        return now - orderedAt < ScriptWatch.quietTime
     }
 
-    /// Whether the group waits for a handover that has begun. That needs no operator.
+    /// Whether the group waits for a takeover from the scripts that has begun. That needs no operator.
     func isTakingOver(_ gate: LaunchGate?) -> Bool {
-        gate?.scripts == .ended || gate?.scripts == .running && skipsQuietTime
+        guard let scripts = gate?.scripts else { return false }
+        if scripts == .running { return skipsQuietTime }
+        return scripts == .ended
     }
 
     var accepted: [AcceptedFinding] {
@@ -43,14 +47,18 @@ struct GateRules: ClusterReader {
             isRunning: record.hasCurrent || !state.occupants(of: group).isEmpty)
     }
 
-    /// The first examinations follow quickly, because a driver frees memory within seconds.
-    func nextExamination(of gate: LaunchGate, expires: Bool) -> Instant? {
+    /// When to examine the nodes again. Nil if the last result is enough.
+    func nextExamination(of gate: LaunchGate, needsFreshResult: Bool) -> Instant? {
         guard let obstacles = gate.obstacles else { return now }
-        guard obstacles.isEmpty else {
-            if gate.scripts != nil, !skipsQuietTime { return gate.foundAt + Self.scriptsInterval }
-            return gate.foundAt + min(configuration.gateInterval, .seconds(gate.examinations))
+        if obstacles.isEmpty {
+            guard needsFreshResult else { return nil }
+            // The last third of `gateAge` is left for the examination, so that the next result comes in time.
+            return gate.foundAt + configuration.gateAge * 2 / 3
         }
-        return expires ? gate.foundAt + configuration.gateAge * 2 / 3 : nil
+        let waitsForScripts = gate.scripts != nil && !skipsQuietTime
+        if waitsForScripts { return gate.foundAt + Self.scriptsInterval }
+        // The first examinations follow quickly, because a driver frees memory within seconds.
+        return gate.foundAt + min(configuration.gateInterval, .seconds(gate.examinations))
     }
 
     /// The ports of serving groups that the ranks of this group will connect to: the transfer store and, for a decode
@@ -63,13 +71,18 @@ struct GateRules: ClusterReader {
                 let node = other.ranks.first?.node
             else { return [] }
             // A store that will move does not listen at its new address yet.
-            let hasStore = other.name == state.plan?.storeOwner && other == planned && state.sharesStore
-            let bootstrap = group.role == .decode ? other.bootstrap : nil
-            return [hasStore ? group.store : nil, bootstrap].compactMap { $0 }
-                .map { DialTarget(node: node, endpoint: $0) }
+            let staysInPlace = other == planned
+            let ownsSharedStore = other.name == state.plan?.storeOwner && state.sharesStore
+            var targets: [DialTarget] = []
+            if ownsSharedStore, staysInPlace, let store = group.store {
+                targets.append(DialTarget(node: node, endpoint: store))
+            }
+            if group.role == .decode, let bootstrap = other.bootstrap {
+                targets.append(DialTarget(node: node, endpoint: bootstrap))
+            }
+            return targets
         }
     }
-
 }
 
 extension Policy {
@@ -79,15 +92,21 @@ extension Policy {
 }
 
 extension Deployment {
-    /// Only SGLang needs dies, and only the operator knows what a custom command needs. Other groups notice a port
-    /// conflict when they start. The installed software is always examined, because the commands depend on it.
+    /// What the gate examines before a launch of the group. Nil if it examines nothing.
     func gateScope(of group: Assignment) -> DoctorRound.Scope? {
-        var examinesHosts = false
-        if case .check(_, let always) = policy.launchGate, group.role.isEngine {
-            examinesHosts = engine.isSGLang || always && engine != .rehearsal
-        }
-        guard examinesHosts || engine.isSGLang && group.role != .store else { return nil }
+        let examinesHosts = needsHostChecks(group)
+        // The commands of SGLang and its router depend on the installed versions, whatever `policy.launchGate` says.
+        let examinesSoftware = engine.isSGLang && group.role != .store
+        guard examinesHosts || examinesSoftware else { return nil }
         return DoctorRound.Scope(group: group.name, examinesHosts: examinesHosts, hasPreflight: policy.hasPreflight)
+    }
+
+    /// Only SGLang needs dies, and only the operator knows what a custom command needs. Other groups notice a port
+    /// conflict when they start.
+    private func needsHostChecks(_ group: Assignment) -> Bool {
+        guard case .check(_, let always) = policy.launchGate, group.role.isEngine else { return false }
+        if engine.isSGLang { return true }
+        return always && engine != .rehearsal
     }
 
     /// A finding if the group's command cannot be translated for the installed SGLang or router.

@@ -14,6 +14,8 @@ import WireProtocol
 struct GateRunner: Sendable {
     /// The maximum number of findings kept. People read them, and every view contains them.
     private static let findingsLimit = 40
+    /// An `ObstacleStreak` survives a pause of this many gate intervals, plus the time for one examination.
+    private static let streakIntervals = 3
 
     /// The results of the examinations before the next launch of each group.
     private(set) var gates: [GroupName: LaunchGate] = [:]
@@ -32,14 +34,14 @@ struct GateRunner: Sendable {
         var found = Gate.Examination(obstacles: obstacles)
         found.risks = gate.findings?.filter { $0.effect == .risk } ?? []
         found.isFresh = cluster.now < gate.foundAt + cluster.configuration.gateAge
-        (found.sglang, found.transfer) = (gate.sglang, gate.transfer)
+        found.sglang = gate.sglang
+        found.transfer = gate.transfer
         for (key, streak) in obstacleStreaks
         where key.group == group.name && group.rank(of: key.node) != nil {
             let lasted = streak.seenAt - streak.since
-            if key.blamesNode {
-                found.blamedFor[key.node] = lasted
-            } else {
-                found.blockedFor[key.node] = lasted
+            switch key.kind {
+            case .nodeBlamed: found.blamedFor[key.node] = lasted
+            case .groupBlocked: found.blockedFor[key.node] = lasted
             }
         }
         return .examined(found)
@@ -56,40 +58,49 @@ struct GateRunner: Sendable {
         let planned = cluster.state.plan?.groups ?? []
         gates = gates.filter { name, _ in planned.contains { $0.name == name } }
         for group in planned {
-            // A move that waits for consent may wait for days.
-            let isMoving = decision.held?[group.name] != .interruption && !cluster.state.newcomers(to: group).isEmpty
+            // A move may wait for consent for days. The gate keeps no result fresh for so long.
+            let awaitsConsent = decision.held?[group.name] == .interruption
+            let isMoving = !awaitsConsent && !cluster.state.newcomers(to: group).isEmpty
+            let isLaunchNear = decision.waits[group.name]?.isLaunchNear == true
             examine(
-                group, expires: decision.waits[group.name]?.isLaunchNear ?? false || isMoving,
-                cluster,
-                conditions: conditions, steps: &steps, using: &generator)
+                group, needsFreshResult: isLaunchNear || isMoving, cluster, conditions: conditions, steps: &steps,
+                using: &generator)
         }
     }
 
     /// Starts an examination of a group's nodes if its result is needed and the last one is old.
     private mutating func examine(
-        _ group: Assignment, expires: Bool, _ cluster: ClusterKnowledge,
+        _ group: Assignment, needsFreshResult: Bool, _ cluster: ClusterKnowledge,
         conditions: Conditions, steps: inout StepQueue,
         using generator: inout SeededGenerator
     ) {
         let rules = GateRules(cluster: cluster)
-        guard expires || cluster.state.isSuccessor(group), var scope = rules.scope(of: group) else {
-            // The findings about a change that was taken back mean nothing.
-            if gates[group.name]?.subject.isRunning == true { gates[group.name] = nil }
-            gates[group.name]?.round = nil
-            gates[group.name]?.due = nil
+        let needsResult = needsFreshResult || cluster.state.isSuccessor(group)
+        guard needsResult, var scope = rules.scope(of: group) else {
+            stopExamining(group.name)
             return
         }
         let subject = rules.subject(of: group)
         var gate = gates[group.name] ?? LaunchGate(subject: subject)
         if gate.subject != subject { gate = LaunchGate(subject: subject) }
-        let next = rules.nextExamination(of: gate, expires: expires)
+        let next = rules.nextExamination(of: gate, needsFreshResult: needsFreshResult)
         if gate.round == nil, let next, next <= cluster.now {
             scope.served = scope.examinesHosts ? rules.servedPorts(neededBy: group, conditions: conditions) : []
             gate.round = GateRound(DoctorRound(group.nodes, scope, clocksAhead: cluster.view.clocksAhead))
             advance(&gate, cluster, steps: &steps, using: &generator)
         }
-        gate.due = gate.round?.deadline ?? rules.nextExamination(of: gate, expires: expires)
+        gate.due = gate.round?.deadline ?? rules.nextExamination(of: gate, needsFreshResult: needsFreshResult)
         gates[group.name] = gate
+    }
+
+    private mutating func stopExamining(_ group: GroupName) {
+        if gates[group]?.subject.isRunning == true {
+            // The findings are about a change of a running group, and that change was taken back.
+            gates[group] = nil
+        } else {
+            gates[group]?.round = nil
+            gates[group]?.due = nil
+        }
     }
 
     /// Handles the answer of a node to a question of the gate.
@@ -122,7 +133,8 @@ struct GateRunner: Sendable {
             let request = RequestID(generator.next() / 2)
             let questions = round.advance(as: request, cluster.view)
             guard !questions.isEmpty else {
-                return conclude(&gate, round.round.examination, cluster)
+                conclude(&gate, round.round.examination, cluster)
+                return
             }
             gate.round = round
             for (node, question) in questions where cluster.absentSince(node) == nil {
@@ -137,45 +149,69 @@ struct GateRunner: Sendable {
         _ cluster: ClusterKnowledge, steps: inout StepQueue
     ) {
         guard node != cluster.local else {
-            return steps.act(.examine(.peer(cluster.local, request), question))
+            steps.act(.examine(.peer(cluster.local, request), question))
+            return
         }
         let message = WireMessage.request(request, .examine(question, after: cluster.view.agreed.index))
         steps.act(.send(message.frame, to: node))
     }
 
+    // MARK: - Results
+
+    /// Stores the result of a finished examination in `gate`.
     private mutating func conclude(
         _ gate: inout LaunchGate, _ examination: ClusterExamination, _ cluster: ClusterKnowledge
     ) {
         let rules = GateRules(cluster: cluster)
         let group = gate.subject.group
-        var findings = examination.gate(accepting: rules.accepted)
-        let harmless = cluster.state.record(of: group.name).harmlessErrors
-        for (index, finding) in findings.enumerated()
-        where finding.effect == .blocks && harmless.contains(cluster.state.fingerprint(of: finding)) {
-            findings[index].effect = .risk
-        }
-        findings = findings.filter { $0.effect == .blocks } + findings.filter { $0.effect != .blocks }
-        if gate.subject.isRunning { findings.removeAll(where: cluster.state.isOfRunningEngine) }
-        gate.sglang = group.nodes.compactMap { examination.software[$0]?.version }.first
-        // If the nodes differ, the version with the strictest rule counts.
-        let found = group.nodes.compactMap { examination.software[$0]?.memfabricVersion }.sorted()
-            .map(TransferRule.init)
-        gate.transfer = found.first(where: \.sharesStore) ?? found.first { $0.decodeRankLimit != nil } ?? found.first
-        let software = group.nodes.first.flatMap { examination.software[$0] }
-        findings = (cluster.state.deployment?.unsupportedSettings(of: group, for: software) ?? []) + findings
+        var findings = Self.findings(in: examination, for: gate.subject, cluster)
+        // Only a group whose last examination knew of scripts waits for the scripts of other groups.
         let waitOfOther = gate.scripts == nil ? nil : waitForRunningScripts(beside: group.name, at: cluster.now)
         let wait = examination.waitForScripts(accepting: rules.accepted) ?? waitOfOther
-        gate.scripts = examination.scripts ?? (waitOfOther == nil ? nil : .ended)
         if let wait, !rules.skipsQuietTime {
-            // The status tells the first finding. An operator must hear of the others before the scripts end.
-            let others = findings.filter { $0.effect == .blocks && !$0.mayEndWithEngine }
-            findings = (others + [wait] + findings).uniqued
+            // `status` shows the first finding. An operator must hear of lasting obstacles before the scripts end.
+            let lasting = findings.filter { $0.effect == .blocks && !$0.mayEndWithEngine }
+            findings = (lasting + [wait] + findings).uniqued
         }
+        gate.scripts = examination.scripts
+        if gate.scripts == nil, waitOfOther != nil { gate.scripts = .ended }
+        gate.sglang = group.nodes.compactMap { examination.software[$0]?.version }.first
+        gate.transfer = Self.strictestTransferRule(of: group, in: examination)
         gate.round = nil
         gate.findings = Array(findings.prefix(Self.findingsLimit))
         gate.foundAt = cluster.now
         gate.examinations += 1
         noteObstacleStreaks(of: group, findings, cluster)
+    }
+
+    /// The findings that count for the launch, with the obstacles first.
+    private static func findings(
+        in examination: ClusterExamination, for subject: LaunchGate.Subject, _ cluster: ClusterKnowledge
+    ) -> [GateFinding] {
+        let state = cluster.state
+        let group = subject.group
+        var found = examination.gate(accepting: GateRules(cluster: cluster).accepted)
+        // The group has served in spite of its `harmlessErrors`, so they are only risks.
+        let harmless = state.record(of: group.name).harmlessErrors
+        for (index, finding) in found.enumerated() where finding.effect == .blocks {
+            if harmless.contains(state.fingerprint(of: finding)) { found[index].effect = .risk }
+        }
+        if subject.isRunning { found.removeAll(where: state.isOfRunningEngine) }
+        let software = group.nodes.first.flatMap { examination.software[$0] }
+        let unsupported = state.deployment?.unsupportedSettings(of: group, for: software) ?? []
+        let obstacles = found.filter { $0.effect == .blocks }
+        let others = found.filter { $0.effect != .blocks }
+        return unsupported + obstacles + others
+    }
+
+    /// The nodes of a group may have different versions of MemFabric. Nil if no version is known.
+    private static func strictestTransferRule(of group: Assignment, in examination: ClusterExamination) -> TransferRule?
+    {
+        let versions = group.nodes.compactMap { examination.software[$0]?.memfabricVersion }.sorted()
+        let rules = versions.map(TransferRule.init)
+        if let sharing = rules.first(where: \.sharesStore) { return sharing }
+        if let limiting = rules.first(where: { $0.decodeRankLimit != nil }) { return limiting }
+        return rules.first
     }
 
     /// The scripts may have lost only one of their groups. If we took its nodes, neither service could work.
@@ -186,28 +222,33 @@ struct GateRunner: Sendable {
         return others.sorted { $0.key < $1.key }.flatMap { $0.value.findings ?? [] }.first(where: \.isWaitForScripts)
     }
 
-    /// The gate repeats an examination with errors in each interval. So a longer pause ends a series, and so does a new
+    /// The gate repeats an examination with errors in each interval. So a longer pause ends a streak, and so does a new
     /// revision.
     private mutating func noteObstacleStreaks(
         of group: Assignment, _ findings: [GateFinding], _ cluster: ClusterKnowledge
     ) {
-        let (now, isBlocked) = (cluster.now, findings.contains { $0.effect == .blocks })
-        obstacleStreaks = obstacleStreaks.filter {
-            now - $0.value.seenAt <= Self.longestPause(cluster) && $0.value.revision == cluster.state.revision
+        obstacleStreaks = obstacleStreaks.filter { _, streak in
+            let isRecent = cluster.now - streak.seenAt <= Self.longestPause(cluster)
+            return isRecent && streak.revision == cluster.state.revision
         }
+        let isBlocked = findings.contains { $0.effect == .blocks }
         for node in group.nodes {
             let isBlamed = findings.obstacle(of: node, among: group.nodes) != nil
-            for (blamesNode, holds) in [(true, isBlamed), (false, isBlocked)] {
-                let key = ObstacleStreak.Key(group: group.name, node: node, blamesNode: blamesNode)
-                obstacleStreaks[key] =
-                    holds
-                    ? ObstacleStreak(
-                        revision: cluster.state.revision, since: obstacleStreaks[key]?.since ?? now, seenAt: now) : nil
-            }
+            noteStreak(.init(group: group.name, node: node, kind: .nodeBlamed), holds: isBlamed, cluster)
+            noteStreak(.init(group: group.name, node: node, kind: .groupBlocked), holds: isBlocked, cluster)
         }
     }
 
+    private mutating func noteStreak(_ key: ObstacleStreak.Key, holds: Bool, _ cluster: ClusterKnowledge) {
+        guard holds else {
+            obstacleStreaks[key] = nil
+            return
+        }
+        let since = obstacleStreaks[key]?.since ?? cluster.now
+        obstacleStreaks[key] = ObstacleStreak(revision: cluster.state.revision, since: since, seenAt: cluster.now)
+    }
+
     private static func longestPause(_ cluster: ClusterKnowledge) -> Duration {
-        cluster.configuration.gateInterval * 3 + cluster.configuration.examinationTimeout
+        cluster.configuration.gateInterval * streakIntervals + cluster.configuration.examinationTimeout
     }
 }

@@ -41,6 +41,7 @@ struct LaunchGate: Equatable, Sendable {
     var scripts: ScriptState?
     /// When the last examination ended.
     var foundAt = Instant.zero
+    /// How many examinations of `subject` have ended.
     var examinations = 0
     /// When to decide again. Nil if nothing is planned.
     var due: Instant?
@@ -49,13 +50,19 @@ struct LaunchGate: Equatable, Sendable {
     var obstacles: [GateFinding]? { findings?.filter { $0.effect == .blocks } }
 }
 
-/// A series of examinations that have kept a group from starting while it had one node.
+/// A series of examinations that have kept a group from starting while `Key.node` was among its nodes.
 struct ObstacleStreak: Sendable {
+    enum Kind: Hashable, Sendable {
+        /// An obstacle was about this node alone.
+        case nodeBlamed
+        /// The group had any obstacle.
+        case groupBlocked
+    }
+
     struct Key: Hashable, Sendable {
         let group: GroupName
         let node: NodeID
-        /// Whether the findings were about this node alone.
-        let blamesNode: Bool
+        let kind: Kind
     }
 
     let revision: UInt64

@@ -12,6 +12,8 @@ import Membership
 struct LeadershipTransfer: Sendable {
     /// The minimum time between two handovers. The new leader may not reach more nodes than the old one.
     private static let handoverInterval = Duration.seconds(600)
+    /// How long a leader that cannot read all rows waits for another voter to take over.
+    private static let newerLeaderWait = Duration.seconds(30)
 
     /// When this node last handed over the leadership because it could not reach some nodes.
     private let handedOverAt: Instant?
@@ -26,9 +28,9 @@ struct LeadershipTransfer: Sendable {
 
     mutating func step(_ cluster: ClusterKnowledge, unreachable: [NodeID], steps: inout StepQueue) {
         guard !unreachable.isEmpty || awaitsNewerLeader(cluster) else { return }
-        let mayHandOver = handedOverAt.map { cluster.now - $0 >= Self.handoverInterval } ?? true
-        let isDue = handoverDue.map { $0 <= cluster.now } ?? true
-        guard mayHandOver, isDue, let successor = successor(cluster) else { return }
+        if let handedOverAt, cluster.now - handedOverAt < Self.handoverInterval { return }
+        if let due = handoverDue, cluster.now < due { return }
+        guard let successor = successor(cluster) else { return }
         let limit = cluster.configuration.reportInterval * NodeView.missedReports
         let why =
             unreachable.isEmpty
@@ -43,7 +45,8 @@ struct LeadershipTransfer: Sendable {
     /// A leader that cannot read all rows changes nothing for a while, because another voter may have a newer program.
     /// If none takes over, it goes on without these rows.
     func awaitsNewerLeader(_ cluster: ClusterKnowledge) -> Bool {
-        !cluster.view.agreed.replica.gaps.isEmpty && cluster.now - cluster.reportTimes.since < .seconds(30)
+        let hasUnreadableRows = !cluster.view.agreed.replica.gaps.isEmpty
+        return hasUnreadableRows && cluster.leadsFor < Self.newerLeaderWait
     }
 
     /// The voter that should lead next: the one after the last attempt, in the order of the names. The last one may

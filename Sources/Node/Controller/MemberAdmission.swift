@@ -33,8 +33,9 @@ struct MemberAdmission: ClusterReader {
             if state.holds(.members(order)) != nil { return nil }
             if let refusal = Refusal(unknown: node, among: known) { return refusal }
             guard known.count > 1 else { return .state(.lastNode(node)) }
-            return refusal(toVotesWithout: node, consensus) ?? (isForced ? nil : refusal(toRemoving: node))
-        case .demote(let node) where state.roster.entry(of: node)?.mayVote == true:
+            if let refusal = refusal(toVotesWithout: node, consensus) { return refusal }
+            return isForced ? nil : refusal(toRemoving: node)
+        case .demote(let node) where mayVote(node):
             return refusal(toVotesWithout: node, consensus)
         case .demote(let node): return Refusal(unknown: node, among: known)
         case .promote(let node):
@@ -48,9 +49,11 @@ struct MemberAdmission: ClusterReader {
     private static let rosterLimit = 10_000
 
     private func hasNoRoom(for node: ConfiguredNode) -> Bool {
-        state.roster.knownNode(node.node) == nil
-            && state.roster.entries.count + state.roster.departures.count >= Self.rosterLimit
+        guard state.roster.knownNode(node.node) == nil else { return false }
+        return state.roster.entries.count + state.roster.departures.count >= Self.rosterLimit
     }
+
+    private func mayVote(_ node: NodeID) -> Bool { state.roster.entry(of: node)?.mayVote == true }
 
     private var voters: [NodeID] { view.participants.voters }
 
@@ -61,8 +64,8 @@ struct MemberAdmission: ClusterReader {
 
     /// Checks that enough voters answer now without this node. Pending changes of the voters must finish first.
     private func refusal(toVotesWithout node: NodeID, _ consensus: Raft) -> Refusal? {
-        let isOthers = state.roster.entries.contains { $0.mayVote && $0.node.node != node }
-        guard isOthers else { return .state(.lastVoter(node)) }
+        let mayAnotherVote = state.roster.entries.contains { $0.mayVote && $0.node.node != node }
+        guard mayAnotherVote else { return .state(.lastVoter(node)) }
         guard voters.contains(node) else { return nil }
         switch consensus.refusal(of: .demote(node), at: now) {
         case nil: return nil
@@ -74,8 +77,7 @@ struct MemberAdmission: ClusterReader {
     }
 
     private func refusal(toPromoting node: NodeID) -> Refusal? {
-        let mayVote = state.roster.entry(of: node)?.mayVote == true
-        guard mayVote, !voters.contains(node) else { return nil }
+        guard mayVote(node), !voters.contains(node) else { return nil }
         // The node may vote, but is not a voter. The answer "may vote already" would not help the operator.
         return voters.count < NodeConfiguration.voterLimit ? nil : .enoughVoters(node, voters: voters)
     }

@@ -22,7 +22,7 @@ struct Observer: Sendable {
     /// Since when a better diagnosis is known for the failure of this generation.
     private var diagnosedSince: [InstanceID: Instant] = [:]
 
-    /// Since when each shard of an ended instance has had nothing left to do. A drain puts that time into the future.
+    /// Since when each shard of an ended instance has had nothing left to do. During a drain, that is in the future.
     private var lingersSince: [Leftover: Instant] = [:]
 
     var nextDeadline: Instant? { machines.values.reduce(nil) { earlier($0, $1.nextDeadline) } }
@@ -46,48 +46,57 @@ struct Observer: Sendable {
         for instance in cluster.state.instances where instance.isRunning || instance.isRetired {
             seen.instances[instance.id] = reader.facts(of: instance, judged: verdicts[instance.id])
         }
-        let (gone, diagnosed) = (goneSince, diagnosedSince)
-        (goneSince, diagnosedSince) = ([:], [:])
+        observeGroups(reader, gates: gates, into: &seen)
+        return seen
+    }
+
+    /// `goneSince` and `diagnosedSince` are built anew, so a timer is dropped as soon as its condition ends.
+    private mutating func observeGroups(_ reader: ReportReading, gates: GateRunner, into seen: inout Observations) {
+        let cluster = reader.cluster
         let state = cluster.state
-        for name in ((state.plan?.names ?? []) + state.groups.map(\.name)).uniqued {
-            let (record, planned) = (state.record(of: name), state.plan?.group(name))
+        let wasGoneSince = goneSince
+        let wasDiagnosedSince = diagnosedSince
+        goneSince = [:]
+        diagnosedSince = [:]
+        let plannedNames = state.plan?.names ?? []
+        for name in (plannedNames + state.groups.map(\.name)).uniqued {
+            let record = state.record(of: name)
             var facts = GroupFacts()
-            facts.gate = planned.map { gates.gate(of: $0, cluster) } ?? .unneeded
-            facts.leftovers = cluster.leftovers(of: record).filter {
-                state.stuckShard(on: $0.node) == nil
-            }
+            if let planned = state.plan?.group(name) { facts.gate = gates.gate(of: planned, cluster) }
+            facts.leftovers = cluster.leftovers(of: record).filter { state.stuckShard(on: $0.node) == nil }
             if !record.hasCurrent {
                 facts.awaitedReport = reader.awaitedReport(before: record)
-                if facts.leftovers.isEmpty, !(planned.map(state.occupants) ?? []).contains(where: { $0.name == name }) {
-                    let since = gone[record.id] ?? cluster.now
-                    (goneSince[record.id], facts.goneFor) = (since, cluster.now - since)
+                if facts.leftovers.isEmpty, !reader.occupiesPlannedNodes(name) {
+                    let since = wasGoneSince[record.id] ?? cluster.now
+                    goneSince[record.id] = since
+                    facts.goneFor = cluster.now - since
                 }
                 if let better = Diagnoses(cluster: cluster).betterDiagnosis(of: record) {
-                    let since = diagnosed[record.id] ?? cluster.now
-                    (diagnosedSince[record.id], facts.betterDiagnosis) = (since, (better, cluster.now - since))
+                    let since = wasDiagnosedSince[record.id] ?? cluster.now
+                    diagnosedSince[record.id] = since
+                    facts.betterDiagnosis = (diagnosis: better, age: cluster.now - since)
                 }
             }
             seen.groups[name] = facts
         }
-        return seen
     }
 
+    /// Updates `lingersSince`, and returns how long each shard has lingered. The time is negative during a drain.
     private mutating func timeLingering(_ cluster: ClusterKnowledge) -> [Leftover: Duration] {
-        let (state, before) = (cluster.state, lingersSince)
+        let state = cluster.state
+        let previous = lingersSince
         lingersSince = [:]
         for (node, report) in cluster.reports.all {
-            for shard in report.shards where !shard.state.isOver && shard.formerCluster == nil {
-                let (left, instance) = (Leftover(shard.shard, on: node), state.instance(shard.shard.id))
-                guard instance?.isRunning != true,
-                    left.shard.generation <= state.record(of: left.shard.group).lastGeneration
-                else { continue }
-                let isKilled = report.notes.contains {
-                    if case .unkillable(left.shard, _) = $0 { true } else { false }
-                }
-                let since =
-                    cluster.now
-                    + (instance?.isDraining == true && !isKilled ? cluster.timing.drainTimeout : .zero)
-                lingersSince[left] = min(before[left] ?? since, since)
+            for reported in report.shards where !reported.state.isOver && reported.formerCluster == nil {
+                let shard = reported.shard
+                let instance = state.instance(shard.id)
+                if instance?.isRunning == true { continue }
+                let isOrphan = shard.generation > state.record(of: shard.group).lastGeneration
+                if isOrphan { continue }
+                let isDraining = instance?.isDraining == true && !report.tellsUnkillable(shard)
+                let since = isDraining ? cluster.now + cluster.timing.drainTimeout : cluster.now
+                let leftover = Leftover(shard, on: node)
+                lingersSince[leftover] = min(previous[leftover] ?? since, since)
             }
         }
         return lingersSince.mapValues { cluster.now - $0 }
@@ -110,7 +119,8 @@ struct Observer: Sendable {
             view.health = canary.analysis[instance.shard(.master)]
             view.isPartnerSilent = reader.state.isPartnerSilent(of: instance, absences)
             let judgement = machine.decide(view, at: reader.now)
-            (machines[instance.id], judgements[instance.id]) = (machine, judgement)
+            machines[instance.id] = machine
+            judgements[instance.id] = judgement
             verdicts[instance.id] = judgement.verdict(on: view, at: reader.now)
             if instance.role.isEngine, reader.timing.canaryInterval != nil {
                 tests[instance.id] = canary.analysis.report(of: instance.shard(.master), hasPassed: instance.hasPassed)
@@ -142,12 +152,16 @@ struct ReportReading: ClusterReader {
         seen.addressHolder = addressHolder
         seen.awaitsEngines = orphans.waitBeforeFirstPlan != nil
         seen.hasClusterNumber = view.participants.cluster != nil
-        seen.leadsFor = now - cluster.reportTimes.since
-        seen.hasSurvivor = state.instances.contains { instance in
-            instance.role.isEngine && report(of: instance)?.state == .ready
-                && instance.launchedAt.map { wall - $0 > seen.leadsFor } ?? true
-        }
+        seen.leadsFor = cluster.leadsFor
+        seen.hasSurvivor = state.instances.contains(where: isSurvivor)
         return seen
+    }
+
+    /// Whether the instance is a ready engine from before this leadership.
+    private func isSurvivor(_ instance: Instance) -> Bool {
+        guard instance.role.isEngine, report(of: instance)?.state == .ready else { return false }
+        guard let launchedAt = instance.launchedAt else { return true }
+        return wall - launchedAt > cluster.leadsFor
     }
 
     private func report(of instance: Instance, _ rank: NodeRank = .master) -> ShardReport? {
@@ -172,18 +186,24 @@ struct ReportReading: ClusterReader {
     func facts(of instance: Instance, judged verdict: HealthVerdict?) -> InstanceFacts {
         var facts = InstanceFacts()
         guard let verdict else {
-            facts.isGone = isGone(instance)
+            facts.isGone = instance.nodes.allSatisfy { isGone(instance, from: $0) }
             return facts
         }
         facts.verdict = completed(verdict, of: instance)
         if instance.role == .router {
             facts.workers = workers(of: instance, answers: facts.verdict.answers)
         }
-        facts.holdsAwaitedPort = (reports[instance.nodes[0]]?.shards ?? []).contains {
-            guard case .portInUse(let endpoint, _) = $0.reason else { return false }
-            return $0.shard.group != instance.name && endpoint.port == instance.assignment.http.port
-        }
+        facts.holdsAwaitedPort = holdsAwaitedPort(instance)
         return facts
+    }
+
+    /// Whether a shard of another group waits for the HTTP port of the instance.
+    private func holdsAwaitedPort(_ instance: Instance) -> Bool {
+        let neighbours = reports[instance.nodes[0]]?.shards ?? []
+        return neighbours.contains { other in
+            guard case .portInUse(let endpoint, _) = other.reason else { return false }
+            return other.shard.group != instance.name && endpoint.port == instance.assignment.http.port
+        }
     }
 
     /// Adds what the logs and the agreed state say.
@@ -205,26 +225,26 @@ struct ReportReading: ClusterReader {
     /// A node that no longer has the software that the gate found. This is no failure. The next examination tells what
     /// has changed.
     private func nodeWithOtherSoftware(_ instance: Instance) -> NodeID? {
-        instance.nodes.enumerated().first {
-            report(of: instance, NodeRank($0.offset))?.reason == .softwareChanged
-        }?.element
+        for (index, node) in instance.nodes.enumerated() {
+            if report(of: instance, NodeRank(index))?.reason == .softwareChanged { return node }
+        }
+        return nil
     }
 
-    private func isGone(_ instance: Instance) -> Bool {
-        instance.nodes.allSatisfy { node in
-            if state.stuckShard(on: node) != nil { return true }
-            // An agent that restarts must find the row again.
-            if let since = absentSince(node) { return now - since >= timing.stableView }
-            guard let report = reports[node], report.applied >= view.agreed.endings[instance.name] ?? .zero else {
-                return false
-            }
-            return !report.shards.contains { $0.shard.id == instance.id && !$0.state.isOver }
-        }
+    /// Whether the leader need not wait for a shard of the ended instance on this node.
+    private func isGone(_ instance: Instance, from node: NodeID) -> Bool {
+        if state.stuckShard(on: node) != nil { return true }
+        // The row of the instance stays for `stableView`, because an agent that only restarts must find it again.
+        if let since = absentSince(node) { return now - since >= timing.stableView }
+        guard let report = reports[node] else { return false }
+        let ended = view.agreed.endings[instance.name] ?? .zero
+        guard report.applied >= ended else { return false }
+        return !report.shards.contains { $0.shard.id == instance.id && !$0.state.isOver }
     }
 
     // MARK: - Routers
 
-    /// A router that is being stopped counts until its successor has taken over.
+    /// The node that holds the floating address. A stopping router counts until its successor has taken over.
     private var addressHolder: (node: NodeID, canRedirect: Bool)? {
         for router in state.instances.reversed()
         where router.role == .router && absentSince(router.nodes[0]) == nil {
@@ -235,20 +255,28 @@ struct ReportReading: ClusterReader {
         return nil
     }
 
-    /// A router whose agent is away cannot be told. It is awaited as long as it may get requests.
+    /// The workers that a router knows. Without its agent, a router learns of no change. It then counts as `.untold`
+    /// for as long as it may get requests.
     private func workers(of router: Instance, answers: Answer) -> InstanceFacts.Workers {
         let node = router.nodes[0]
         if let since = absentSince(node) {
-            let isUnused = now - since >= timing.stableView && (answers == .no || addressHolder != nil)
+            guard now - since >= timing.stableView else { return .untold }
+            let isUnused = answers == .no || addressHolder != nil
             return isUnused ? .irrelevant : .untold
         }
-        if reports[node]?.notes.contains(.fixedWorkers(router.shard(.master))) ?? false {
-            return .fixed
-        }
-        return report(of: router)?.workers.map { .listed(urls: $0) } ?? .untold
+        let notes = reports[node]?.notes ?? []
+        if notes.contains(.fixedWorkers(router.shard(.master))) { return .fixed }
+        guard let urls = report(of: router)?.workers else { return .untold }
+        return .listed(urls: urls)
     }
 
     // MARK: - Launches
+
+    /// Whether an instance of the group is still on the nodes that are planned for its next launch.
+    fileprivate func occupiesPlannedNodes(_ name: GroupName) -> Bool {
+        guard let planned = state.plan?.group(name) else { return false }
+        return state.occupants(of: planned).contains { $0.name == name }
+    }
 
     /// A node may still run an older generation until it reports that it knows the end of that generation. The wait for
     /// a silent node is limited, unless the node held a rank of the last generation.
@@ -260,18 +288,27 @@ struct ReportReading: ClusterReader {
                 if holders.contains(node), report.applied < ended { return .staleReport(node) }
             } else {
                 let since = max(cluster.reportTimes.since, view.nodes.memberships[node]?.since ?? .zero)
-                if holders.contains(node) || now < since + timing.planGrace {
-                    return .firstReport(node)
-                }
+                let isWithinGrace = now < since + timing.planGrace
+                if holders.contains(node) || isWithinGrace { return .firstReport(node) }
             }
         }
         return nil
     }
 }
 
+extension NodeReport {
+    /// Whether the node has tried to kill the shard and has failed.
+    fileprivate func tellsUnkillable(_ shard: ShardID) -> Bool {
+        notes.contains { note in
+            if case .unkillable(shard, _) = note { true } else { false }
+        }
+    }
+}
+
 extension GroupDecision {
     /// An instance that has never served does not answer, even if nobody has asked it.
     func answers(of instance: Instance) -> Answer {
-        answers == .unknown && !instance.hasServed ? .no : answers
+        if answers == .unknown, !instance.hasServed { return .no }
+        return answers
     }
 }

@@ -15,6 +15,11 @@ struct OrderAdmission: ClusterReader {
     let cluster: ClusterKnowledge
     let nodes: SchedulerInput
 
+    /// The maximum size of an order that may contain a deployment.
+    private static let deploymentLimitBytes = 256 << 10
+    /// The maximum size of other orders with free text or lists.
+    private static let orderLimitBytes = 2000
+
     /// Why this leader cannot propose an order. Nil if it can.
     func refusal(of order: Order, _ consensus: Raft) -> Refusal? {
         if case .members(let change) = order,
@@ -22,33 +27,42 @@ struct OrderAdmission: ClusterReader {
         {
             return refusal
         }
-        if let refusal = flaw(of: order) { return refusal }
+        if let refusal = contentRefusal(of: order) { return refusal }
         guard case .cordon(let node, .drain, _) = order else { return nil }
         return noSpare(for: order, stuck: preview(of: [.cordon(node, .drain)]).stuck)
     }
 
     /// The preview of orders that are given together, or why one of them would be refused.
     func answer(previewing orders: [Order]) -> PeerAnswer {
-        if let refusal = orders.lazy.compactMap(flaw).first { return .refused(refusal) }
+        if let refusal = orders.lazy.compactMap(contentRefusal).first { return .refused(refusal) }
         let preview = preview(of: orders)
-        let refusal = orders.lazy.compactMap { noSpare(for: $0, stuck: preview.stuck) }.first
-        return refusal.map { .refused($0) } ?? .document(Document(preview))
+        for order in orders {
+            if let refusal = noSpare(for: order, stuck: preview.stuck) { return .refused(refusal) }
+        }
+        return .document(Document(preview))
     }
 
-    private func flaw(of order: Order) -> Refusal? {
+    /// Why a deployment is refused: it is not allowed, or it does not fit the cluster.
+    func refusal(toDeploy deployment: Deployment) -> Refusal? {
+        notAllowed(deployment) ?? mismatch(of: deployment)
+    }
 
+    /// The checks that an order and its preview share.
+    private func contentRefusal(of order: Order) -> Refusal? {
         if let error = order.validationError { return .state(.invalid(error)) }
-        return switch order {
-        case .cordon(let node, _, _), .uncordon(let node): Refusal(unknown: node, among: members)
+        switch order {
+        case .cordon(let node, _, _), .uncordon(let node): return Refusal(unknown: node, among: members)
         case .scale(let counts, _):
-            tooLarge(order, limitBytes: 2000) ?? state.refusal(toScale: counts).map { .state($0) }
-                ?? state.deployment(scaledTo: counts).flatMap { notAllowed($0) ?? mismatch(of: $0) }
+            if let refused = tooLarge(order, limitBytes: Self.orderLimitBytes) { return refused }
+            if let refused = state.refusal(toScale: counts) { return .state(refused) }
+            guard let scaled = state.deployment(scaledTo: counts) else { return nil }
+            return refusal(toDeploy: scaled)
         case .apply(let deployment, _):
-            tooLarge(order, limitBytes: 256 << 10) ?? notAllowed(deployment) ?? mismatch(of: deployment)
-        case .maintain: tooLarge(order, limitBytes: 256 << 10)
-        case .record, .members: tooLarge(order, limitBytes: 2000)
-        case .restart(let group, _), .stop(let group?, _), .start(let group?): unknown(group)
-        default: nil
+            return tooLarge(order, limitBytes: Self.deploymentLimitBytes) ?? refusal(toDeploy: deployment)
+        case .maintain: return tooLarge(order, limitBytes: Self.deploymentLimitBytes)
+        case .record, .members: return tooLarge(order, limitBytes: Self.orderLimitBytes)
+        case .restart(let group, _), .stop(let group?, _), .start(let group?): return unknown(group)
+        default: return nil
         }
     }
 
@@ -59,7 +73,7 @@ struct OrderAdmission: ClusterReader {
         return bytes > limitBytes ? .tooLarge(bytes: bytes, limit: limitBytes) : nil
     }
 
-    func notAllowed(_ deployment: Deployment) -> Refusal? {
+    private func notAllowed(_ deployment: Deployment) -> Refusal? {
         state.orders(within: configuration.allowance).refusal(to: deployment, on: local).map {
             .notAllowed($0)
         }
@@ -67,18 +81,19 @@ struct OrderAdmission: ClusterReader {
 
     /// Refuses a deployment with too many decode ranks or an invalid plan, or in which a group does not fit that is new
     /// or fits now.
-    func mismatch(of deployment: Deployment) -> Refusal? {
+    private func mismatch(of deployment: Deployment) -> Refusal? {
         guard let plan = state.plan, !state.keepsFallback(deployment) else { return nil }
         if let refusal = Refusal(decodeRanksOf: deployment.profile, in: state) { return refusal }
         let next = nodes.plan(for: deployment)
         if let error = next.validationError { return .state(.invalid(error)) }
-        // A fallback may end for any deployment that can serve.
-        let missing = nodes.holdings.missingRoles(in: next, of: deployment.profile)
-        return next.unplaced.first {
-            state.isFallback ? missing.contains($0.role) : plan.unplaced($0.name) == nil
-        }.map {
-            .doesNotFit($0.name, $0.reason)
+        let missingRoles = nodes.holdings.missingRoles(in: next, of: deployment.profile)
+        for group in next.unplaced {
+            let isUnplacedNow = plan.unplaced(group.name) != nil
+            // A fallback may end for any deployment that can serve, so only a missing role counts then.
+            let mustFit = state.isFallback ? missingRoles.contains(group.role) : !isUnplacedNow
+            if mustFit { return .doesNotFit(group.name, group.reason) }
         }
+        return nil
     }
 
     private func unknown(_ group: GroupName) -> Refusal? {
@@ -111,11 +126,13 @@ extension Refusal {
     /// Nil if the running MemFabric can connect the decode ranks of the profile, or if as many are ordered already.
     init?(decodeRanksOf profile: Profile, in state: ReplicatedState) {
         let ranks = profile.decodeRanks
-        guard ranks > state.deployment?.profile.decodeRanks ?? 0,
-            let rule = state.running.compactMap(\.pairing.rule).first(where: {
-                ranks > $0.decodeRankLimit ?? Int.max
-            }), let limit = rule.decodeRankLimit
-        else { return nil }
+        let orderedRanks = state.deployment?.profile.decodeRanks ?? 0
+        guard ranks > orderedRanks else { return nil }
+        let exceeded = state.running.compactMap(\.pairing.rule).first { rule in
+            guard let limit = rule.decodeRankLimit else { return false }
+            return ranks > limit
+        }
+        guard let rule = exceeded, let limit = rule.decodeRankLimit else { return nil }
         self = .tooManyDecodeRanks(ranks, limit: limit, memfabric: rule.version)
     }
 }

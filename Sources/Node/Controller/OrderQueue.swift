@@ -13,6 +13,8 @@ struct OrderQueue: Sendable {
 
     private static let limit = 1024
 
+    var isEmpty: Bool { waiting.isEmpty }
+
     var askers: [Recipient] { waiting.map(\.asker) }
 
     /// - Returns: false if too many orders wait.
@@ -24,13 +26,12 @@ struct OrderQueue: Sendable {
 
     /// Carries out the oldest order. Even one that changes nothing is committed, because a replaced leader may not know
     /// yet that it no longer leads.
-    /// - Returns: false if there is none.
-    mutating func commitNext(_ cluster: ClusterKnowledge, steps: inout StepQueue) -> Bool {
-        guard !waiting.isEmpty else { return false }
+    mutating func commitNext(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
+        invariant(!waiting.isEmpty, "the leader carries out an order, but none waits")
         let (order, asker, requester) = waiting.removeFirst()
         if case .start(nil) = order { startOrderedAt = cluster.now }
         var next = cluster.state
-        // An operator who stops a group also ends its orphan.
+        // `stop` also ends the orphans of its groups, so they are recorded first. A nil `group` means all groups.
         if case .stop(let group, _) = order, cluster.hasHeardLiveMembers {
             for orphan in OrphanGenerations(cluster: cluster).all
             where group == nil || group == orphan.id.group {
@@ -43,6 +44,5 @@ struct OrderQueue: Sendable {
             case let refusal?: .refused(.state(refusal))
             }
         steps.commit(next, answering: (asker, answer))
-        return true
     }
 }

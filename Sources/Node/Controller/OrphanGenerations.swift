@@ -12,6 +12,11 @@ import WireProtocol
 struct OrphanGenerations: ClusterReader {
     let cluster: ClusterKnowledge
 
+    /// Reports add no group to the agreed state once it has this many.
+    static let groupLimit = 1000
+    /// A generation from this number on is not real, and its successors might not fit into a row.
+    private static let generationLimit: UInt64 = 1 << 53
+
     /// Sorted by group.
     var all: [Orphan] {
         orphanGroups.compactMap(orphan(of:)).map { found in
@@ -30,24 +35,24 @@ struct OrphanGenerations: ClusterReader {
             for report in reports[node]?.shards ?? [] where report.shard.group == group {
                 let shard = report.shard
                 let isOver = report.state.isOver
-                if shard.generation == record.generation, record.hasCurrent, !isOver {
-                    return nil
-                }
+                let isCurrent = shard.generation == record.generation && record.hasCurrent
+                if isCurrent, !isOver { return nil }
+                guard shard.generation.value < Self.generationLimit else { continue }
+                guard shard.generation > record.lastGeneration else { continue }
                 // An engine of another cluster never replaces one that was launched in this cluster.
-                // A generation of 2^53 or more is not real, and its successors might not fit into a row.
-                guard shard.generation.value < 1 << 53, shard.generation > record.lastGeneration,
-                    report.formerCluster == nil || launched == nil
-                else { continue }
-                if shard.generation > newest?.id.generation ?? .none {
+                if report.formerCluster != nil, launched != nil { continue }
+                let newestGeneration = newest?.id.generation ?? Generation.none
+                if shard.generation > newestGeneration {
                     newest = Orphan(shard.id, of: report.formerCluster)
                 }
                 guard shard.generation == newest?.id.generation, !isOver else { continue }
                 newest?.holders[shard.rank] = node
             }
         }
+        guard record.hasCurrent else { return newest }
         // A generation that was just launched is not reported yet. Only a complete orphan generation replaces it.
         let isWhole = newest?.holders.count == launched?.nodes.count
-        return record.hasCurrent && !isWhole ? nil : newest
+        return isWhole ? newest : nil
     }
 
     /// The groups for which nodes report newer generations than the agreed state, by name.
@@ -62,26 +67,22 @@ struct OrphanGenerations: ClusterReader {
         return names.filter { known.contains($0) || admitted.contains($0) }
     }
 
-    /// Reports add no group to the agreed state once it has this many.
-    static let groupLimit = 1000
-
     /// Why the first plan must wait: engines may already run, and it must know them. If engines run that the agreed
     /// state does not know, all nodes lost their disks. A host without an agent may then run more of them.
     var waitBeforeFirstPlan: PlanWait? {
         guard state.plan == nil else { return nil }
-        let began = cluster.reportTimes.since
-        if now < began + timing.planGrace,
-            let silent = view.contacts.names.first(where: {
-                absentSince($0) == nil && reports[$0] == nil
-            })
-        {
-            return .firstReport(silent)
+        if now < cluster.planGraceEnd {
+            let silent = view.contacts.names.first { absentSince($0) == nil && reports[$0] == nil }
+            if let silent { return .firstReport(silent) }
         }
-        let away = view.contacts.names.filter { view.hostAnswers($0) }
-        guard !away.isEmpty, now < began + GroupWait.adoptionLimit,
-            reports.all.values.contains(where: { $0.shards.contains { !$0.state.isOver } })
-        else { return nil }
-        return .runningEngines(away, until: wall.second(of: began + GroupWait.adoptionLimit, at: now))
+        let hostsWithoutAgent = view.contacts.names.filter { view.hostAnswers($0) }
+        let deadline = cluster.reportTimes.since + GroupWait.adoptionLimit
+        guard !hostsWithoutAgent.isEmpty, now < deadline, isAnyShardRunning else { return nil }
+        return .runningEngines(hostsWithoutAgent, until: wall.second(of: deadline, at: now))
+    }
+
+    private var isAnyShardRunning: Bool {
+        reports.all.values.contains { report in report.shards.contains { !$0.state.isOver } }
     }
 
     /// The nodes that may hold the other ranks of an orphan generation. The leader waits for a node without an agent if
@@ -91,8 +92,9 @@ struct OrphanGenerations: ClusterReader {
         view.contacts.names.filter { node in
             guard reports[node] == nil else { return false }
             guard let absentSince = absentSince(node) else { return true }
-            return now - absentSince < GroupWait.adoptionLimit
-                && (orphan.holders[.master] != nil || view.hostAnswers(node))
+            guard now - absentSince < GroupWait.adoptionLimit else { return false }
+            let isMasterRunning = orphan.holders[.master] != nil
+            return isMasterRunning || view.hostAnswers(node)
         }
     }
 

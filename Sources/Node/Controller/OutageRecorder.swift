@@ -7,8 +7,7 @@ import WireProtocol
 
 /// Compares the service with its record.
 struct OutageRecorder: Sendable {
-    /// A worse level or another cause is recorded once it has lasted this long. Its begin is recorded correctly all the
-    /// same.
+    /// A worse level or another cause is recorded once it has lasted this long. `Record.since` includes this time.
     private static let delay = Duration.seconds(2)
 
     private(set) var nextDeadline: Instant?
@@ -22,46 +21,74 @@ struct OutageRecorder: Sendable {
     /// What must be recorded now.
     mutating func step(_ cluster: ClusterKnowledge, conditions: Conditions) -> Record? {
         nextDeadline = nil
-        let (now, recorded) = (cluster.now, cluster.state.service.current)
-        let isUnverified = cluster.state.running.contains {
-            conditions[$0]?.tests?.result == .unverified
-        }
-        let judge = ServiceJudge(cluster.view) {
-            cluster.state.serves($0) { instance in
-                guard let summary = conditions[instance] else { return .unknown }
-                // The first start ends only with an answer.
-                let awaitsAnswer = recorded?.cause == .firstStart && summary.tests?.result == .pending && !isUnverified
-                return awaitsAnswer && summary.answers == .yes ? .unknown : summary.answers
-            }
-        }
+        let now = cluster.now
+        let judge = Self.judge(cluster, conditions: conditions)
         guard let service = judge.service else { return nil }
-        let level = recorded?.level ?? .notServing
-        if service.level == level { confirmedAt = now }
+        let recorded = cluster.state.service.current
+        let recordedLevel = recorded?.level ?? .notServing
+        if service.level == recordedLevel { confirmedAt = now }
         guard service != recorded else {
             pending = nil
             return nil
         }
-        let continues = service.level == level ? pending?.service == service : pending?.service.level == service.level
-        let seen = continues ? pending?.since ?? now : now
-        pending = (service, seen)
-        let due = recorded == nil || level.isWorse(than: service.level) ? seen : seen + Self.delay
+        let seenAt = pendingSince(service, recordedLevel: recordedLevel) ?? now
+        pending = (service: service, since: seenAt)
+        let isRecordedAtOnce = recorded == nil || recordedLevel.isWorse(than: service.level)
+        let due = isRecordedAtOnce ? seenAt : seenAt + Self.delay
         guard due <= now else {
             nextDeadline = due
             return nil
         }
-        var since = cluster.wall + (seen - now)
-        if service.level.isWorse(than: level), let failedAt = judge.failedAt {
-            // An agent may have been absent for hours while its engine served.
-            let earliest = confirmedAt.map { cluster.wall + ($0 - now - cluster.timing.stableView) }
-            since = min(since, max(failedAt, earliest ?? failedAt))
-        }
-        if service.level.isWorse(than: level) {
-            for summary in conditions.all where judge.missing.joined().contains(summary.group) {
-                if case .failsTests(let finding, _) = summary.reason, !finding.isSlow {
-                    since = min(since, finding.since)
-                }
-            }
+        var since = cluster.wall + (seenAt - now)
+        if service.level.isWorse(than: recordedLevel) {
+            since = startOfOutage(seenAt: since, judge, cluster, conditions: conditions)
         }
         return (service, judge.capacity, since)
+    }
+
+    private static func judge(_ cluster: ClusterKnowledge, conditions: Conditions) -> ServiceJudge {
+        let state = cluster.state
+        // The first start ends only with the answer to a test request, unless the tests cannot verify an instance.
+        let isFirstStart = state.service.current?.cause == .firstStart
+        let isUnverified = state.running.contains { conditions[$0]?.tests?.result == .unverified }
+        let needsTest = isFirstStart && !isUnverified
+        return ServiceJudge(cluster.view) { group in
+            state.serves(group) { instance in
+                guard let summary = conditions[instance] else { return .unknown }
+                let awaitsTest = needsTest && summary.tests?.result == .pending
+                if awaitsTest, summary.answers == .yes { return .unknown }
+                return summary.answers
+            }
+        }
+    }
+
+    /// When this leader first saw the change to `service`. Nil if `pending` is another change. A new level keeps its
+    /// time even if its cause changes.
+    private func pendingSince(_ service: Service, recordedLevel: Service.Level) -> Instant? {
+        guard let pending else { return nil }
+        let isNewLevel = service.level != recordedLevel
+        let isSameChange = isNewLevel ? pending.service.level == service.level : pending.service == service
+        return isSameChange ? pending.since : nil
+    }
+
+    /// When the service became worse. A failure or a failed test request may show that this was before `seenAt`.
+    private func startOfOutage(
+        seenAt: WallTime, _ judge: ServiceJudge, _ cluster: ClusterKnowledge, conditions: Conditions
+    ) -> WallTime {
+        var since = seenAt
+        if var failedAt = judge.failedAt {
+            // An agent may have been absent for hours while its engine served. So `confirmedAt` limits `failedAt`.
+            if let confirmedAt {
+                let earliest = cluster.wall + (confirmedAt - cluster.now - cluster.timing.stableView)
+                failedAt = max(failedAt, earliest)
+            }
+            since = min(since, failedAt)
+        }
+        for summary in conditions.all where judge.missing.joined().contains(summary.group) {
+            if case .failsTests(let finding, _) = summary.reason, !finding.isSlow {
+                since = min(since, finding.since)
+            }
+        }
+        return since
     }
 }

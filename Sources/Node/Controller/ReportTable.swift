@@ -25,17 +25,23 @@ struct ReportTable: Sendable {
             guard all[node] != newValue else { return }
             lastChange += 1
             all[node] = newValue
-            changedAt[node] = newValue.map { _ in lastChange }
-            if newValue == nil { removedAt = lastChange }
+            if newValue == nil {
+                changedAt[node] = nil
+                removedAt = lastChange
+            } else {
+                changedAt[node] = lastChange
+            }
+            invariant(changedAt.count == all.count, "\(all.count) reports have \(changedAt.count) change numbers")
         }
     }
 
     /// The changes for a reader that knows the reports up to `mark`. Nil stands for a reader that knows none.
     func changes(after mark: ReportMark?) -> ReportChanges {
-        let known = mark.flatMap { $0.term == term && $0.number >= removedAt ? $0.number : nil }
-        let changed = known.map { known in changedAt.filter { $0.value > known }.map(\.key) }
-        return ReportChanges(
-            mark: ReportMark(term: term, number: lastChange), isWhole: known == nil,
-            reports: (changed ?? Array(all.keys)).sorted().compactMap { all[$0] })
+        let newest = ReportMark(term: term, number: lastChange)
+        guard let mark, mark.term == term, mark.number >= removedAt else {
+            return ReportChanges(mark: newest, isWhole: true, reports: all.keys.sorted().compactMap { all[$0] })
+        }
+        let changed = changedAt.filter { $0.value > mark.number }.map(\.key)
+        return ReportChanges(mark: newest, isWhole: false, reports: changed.sorted().compactMap { all[$0] })
     }
 }

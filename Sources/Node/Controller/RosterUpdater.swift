@@ -12,31 +12,39 @@ import WireProtocol
 
 /// Records the leader, the present nodes and their keys, and changes the participants.
 struct RosterUpdater: Sendable {
+    /// The pause after a refused change. A node whose log is behind needs time to catch up.
+    private static let retryDelay = Duration.seconds(1)
+
     /// The nodes whose stored state could not be checked when this leader began the cluster, or when it continued
     /// although most voters had lost their state.
     var unasked: [NodeID] = []
     /// When to compare the participants with the roster again even if nothing happened.
     private(set) var nextDeadline: Instant?
 
-    /// Raft refused a change. A node whose log is behind needs time to catch up.
-    mutating func changeRefused(at now: Instant) { nextDeadline = now + .seconds(1) }
+    /// Raft refused a change of the participants.
+    mutating func changeRefused(at now: Instant) { nextDeadline = now + Self.retryDelay }
 
     /// Records that this node leads, which nodes are there, and their keys.
     func recordMembers(_ cluster: ClusterKnowledge, in next: inout ReplicatedState) {
-        let (stamp, known) = (Stamp(cluster.wall), Set(next.present))
+        let stamp = Stamp(cluster.wall)
+        let known = Set(next.present)
         next.elected(cluster.local, term: cluster.term.value, unasked: unasked, stamp)
-        next.notePresence(
-            joined: cluster.view.contacts.names.filter {
-                !known.contains($0) && cluster.absentSince($0) == nil
-            },
-            lost: next.present.filter { cluster.absentSince($0) != nil }, stamp)
-        // The first roster comes from the configuration file. The wait for absent nodes is limited.
-        if !next.roster.isAgreed,
-            cluster.configuration.nodes.allSatisfy({ cluster.absentSince($0.node) == nil })
-                || cluster.now >= cluster.reportTimes.since + cluster.timing.planGrace
-        {
+        let joined = cluster.view.contacts.names.filter { !known.contains($0) && cluster.absentSince($0) == nil }
+        let lost = next.present.filter { cluster.absentSince($0) != nil }
+        next.notePresence(joined: joined, lost: lost, stamp)
+        if !next.roster.isAgreed, mayInitializeRoster(cluster) {
             next.initializeRoster(cluster.configuration.nodes)
         }
+        recordKeys(cluster, in: &next, stamp)
+    }
+
+    /// The first roster comes from the configuration file. It waits for absent nodes only until `planGraceEnd`.
+    private func mayInitializeRoster(_ cluster: ClusterKnowledge) -> Bool {
+        let areAllPresent = cluster.configuration.nodes.allSatisfy { cluster.absentSince($0.node) == nil }
+        return areAllPresent || cluster.now >= cluster.planGraceEnd
+    }
+
+    private func recordKeys(_ cluster: ClusterKnowledge, in next: inout ReplicatedState, _ stamp: Stamp) {
         guard !cluster.view.nodes.keys.isEmpty else { return }
         let keyed = next.roster.entries.compactMap { entry -> KeyedNode? in
             guard let key = cluster.view.nodes.keys[entry.node.node], entry.credential.awaits(key) else { return nil }
@@ -52,11 +60,13 @@ struct RosterUpdater: Sendable {
             nextDeadline = nil
         }
         guard cluster.state.roster.isAgreed else { return }
-        guard cluster.view.hasRecordedParticipants else { return steps.change(.record) }
+        guard cluster.view.hasRecordedParticipants else {
+            steps.change(.record)
+            return
+        }
         guard cluster.view.participants == cluster.view.agreedParticipants else { return }
         if let step = VoterChanges(cluster: cluster).next { steps.change(step) }
     }
-
 }
 
 /// Compares the participants with the roster.
@@ -65,6 +75,7 @@ private struct VoterChanges: ClusterReader {
 
     var next: ParticipantsChange? {
         let entries = state.roster.entries
+        let healthyNodes = Set(state.roster.nodes.map(\.node).filter(isHealthy))
         return VoterPolicy(voterLimit: NodeConfiguration.voterLimit).nextChange(
             of: view.participants,
             configured: entries.filter(\.mayVote).map(\.node.node),
@@ -73,18 +84,17 @@ private struct VoterChanges: ClusterReader {
             leader: local)
     }
 
-    /// The nodes that may have a vote. A voter loses its vote after an absence of `voterGrace`. A new voter must have
+    /// Whether a node may have a vote. A voter loses its vote after an absence of `voterGrace`. A new voter must have
     /// been present for `voterTrial`.
-    private var healthyNodes: Set<NodeID> {
-        Set(
-            state.roster.nodes.map(\.node).filter { node in
-                if node == local { return true }
-                guard let gone = absentSince(node) else {
-                    let since = view.nodes.memberships[node]?.since ?? now
-                    return view.participants.quorum.contains(node) || since + configuration.voterTrial <= now
-                }
-                return view.participants.quorum.contains(node) && now - gone < configuration.voterGrace
-            })
+    private func isHealthy(_ node: NodeID) -> Bool {
+        if node == local { return true }
+        let hasVote = view.participants.quorum.contains(node)
+        if let goneSince = absentSince(node) {
+            return hasVote && now - goneSince < configuration.voterGrace
+        }
+        if hasVote { return true }
+        let presentSince = view.nodes.memberships[node]?.since ?? now
+        return presentSince + configuration.voterTrial <= now
     }
 
     /// The removed nodes that still participate in the log.

@@ -21,11 +21,13 @@ struct StepQueue: Sendable {
     private(set) var inFlight: Set<ProposalSubject> = []
 
     mutating func commit(_ next: ReplicatedState, answering order: (Recipient, PeerAnswer)? = nil) {
+        invariant(!inFlight.contains(.state), "the leader proposes a state before its last one is settled")
         inFlight.insert(.state)
         steps.append(.commit(next, answering: order))
     }
 
     mutating func change(_ change: ParticipantsChange) {
+        invariant(!inFlight.contains(.participants), "the leader proposes two changes of the participants at once")
         inFlight.insert(.participants)
         steps.append(.change(change))
     }

@@ -19,37 +19,30 @@ struct Survey: Sendable {
         let revision: UInt64
     }
 
+    /// The findings that this call of `observe` has used.
     private var known: [Subject: [GateFinding]] = [:]
+    /// The findings of the call before. Those that are not used again are dropped.
     private var former: [Subject: [GateFinding]] = [:]
 
     /// The row of a group keeps this many errors.
     private static let errorLimit = 64
+    /// A spare is compared with this many nodes, so that they outvote it.
+    private static let referenceCount = 2
 
     mutating func observe(_ cluster: ClusterKnowledge, into seen: inout Observations) {
-        (former, known) = (known, [:])
-        let state = cluster.state
-        let engines = state.plan?.groups.filter(\.role.isEngine) ?? []
-        let busy = Set(engines.flatMap(\.nodes))
-        // A planned node keeps its taint only as long as the finding, also while its group waits.
-        let spares = cluster.view.contacts.members.map(\.node).filter {
-            !state.runsEngine(on: $0) && (!busy.contains($0) || state.nodeFinding(of: $0) != nil)
-        }
+        former = known
+        known = [:]
+        let engines = cluster.state.plan?.groups.filter(\.role.isEngine) ?? []
         guard let engine = engines.first else { return }
-        if GateRules(cluster: cluster).scope(of: engine)?.examinesHosts ?? false {
-            let healthy = (judgeGroups(cluster, into: &seen) + engines.flatMap(\.nodes)).uniqued
-                .filter { cluster.examinations[$0] != nil && !spares.contains($0) }
-            func pod(_ node: NodeID) -> Int? {
-                cluster.examinations[node]?.inventory.place?.superPodID
-            }
-            let references = Dictionary(grouping: healthy, by: pod)
-            for spare in spares where !healthy.isEmpty {
-                // Two nodes outvote the spare.
-                let nodes = (references[pod(spare)] ?? []).prefix(2) + [spare]
-                judge(spare, among: Array(nodes), cluster, into: &seen)
-            }
+        let planned = engines.flatMap(\.nodes)
+        let spares = Self.spares(planned: Set(planned), cluster)
+        let examinesHosts = GateRules(cluster: cluster).scope(of: engine)?.examinesHosts == true
+        if examinesHosts {
+            let serving = judgeGroups(cluster, into: &seen)
+            judgeSpares(spares, against: (serving + planned).uniqued, cluster, into: &seen)
         } else {
-            for taint in state.taints
-            where taint.nodeFinding != nil && cluster.reports[taint.node] != nil {
+            // Without host checks, no inventory can end a finding. `.some(nil)` says that the node has none.
+            for taint in cluster.state.taints where taint.nodeFinding != nil && cluster.reports[taint.node] != nil {
                 seen.nodeFindings[taint.node] = .some(nil)
             }
         }
@@ -60,6 +53,31 @@ struct Survey: Sendable {
         }
     }
 
+    /// The members that run no engine. A planned node counts only while it has a `NodeFinding`, so that its taint ends
+    /// with the finding even while its group waits.
+    private static func spares(planned: Set<NodeID>, _ cluster: ClusterKnowledge) -> [NodeID] {
+        let state = cluster.state
+        return cluster.members.map(\.node).filter { node in
+            if state.runsEngine(on: node) { return false }
+            return !planned.contains(node) || state.nodeFinding(of: node) != nil
+        }
+    }
+
+    /// Compares each spare with the first of `candidates` that are in its super pod.
+    private mutating func judgeSpares(
+        _ spares: [NodeID], against candidates: [NodeID], _ cluster: ClusterKnowledge, into seen: inout Observations
+    ) {
+        func pod(_ node: NodeID) -> Int? { cluster.examinations[node]?.inventory.place?.superPodID }
+        let healthy = candidates.filter { cluster.examinations[$0] != nil && !spares.contains($0) }
+        guard !healthy.isEmpty else { return }
+        let healthyByPod = Dictionary(grouping: healthy, by: pod)
+        for spare in spares {
+            let references = Array((healthyByPod[pod(spare)] ?? []).prefix(Self.referenceCount))
+            judge(spare, among: references + [spare], cluster, into: &seen)
+        }
+    }
+
+    /// Judges the nodes of each engine group that takes traffic, and notes the errors in spite of which it serves.
     /// - Returns: the nodes of the groups that serve.
     private mutating func judgeGroups(_ cluster: ClusterKnowledge, into seen: inout Observations) -> [NodeID] {
         let state = cluster.state
@@ -68,52 +86,57 @@ struct Survey: Sendable {
             guard let findings = findings(of: instance.nodes, cluster) else { continue }
             reference += instance.nodes
             for node in instance.nodes { judge(node, among: instance.nodes, cluster, into: &seen) }
-            let isSinceLaunch = instance.nodes.allSatisfy { node in
-                guard let launch = instance.launchedAt else { return true }
-                return cluster.inventories[node].map { $0.time >= launch } ?? false
-            }
-            guard instance.isCurrent, instance.revision == state.revision,
-                seen[instance].verdict.answers == .yes, isSinceLaunch
-            else { continue }
-            seen.groups[instance.name]?.errorsWhileServing = findings.filter {
-                $0.effect == .blocks
-            }
-            .prefix(Self.errorLimit).map(state.fingerprint)
+            let isUpToDate = instance.isCurrent && instance.revision == state.revision
+            guard isUpToDate, seen[instance].verdict.answers == .yes else { continue }
+            guard Self.hasInventoriesSinceLaunch(instance, cluster) else { continue }
+            let errors = findings.filter { $0.effect == .blocks }
+            seen.groups[instance.name]?.errorsWhileServing = errors.prefix(Self.errorLimit).map(state.fingerprint)
         }
         return reference
+    }
+
+    private static func hasInventoriesSinceLaunch(_ instance: Instance, _ cluster: ClusterKnowledge) -> Bool {
+        guard let launchedAt = instance.launchedAt else { return true }
+        return instance.nodes.allSatisfy { node in
+            guard let inventory = cluster.inventories[node] else { return false }
+            return inventory.time >= launchedAt
+        }
     }
 
     private mutating func judge(
         _ node: NodeID, among nodes: [NodeID], _ cluster: ClusterKnowledge, into seen: inout Observations
     ) {
         guard let findings = findings(of: nodes, cluster) else { return }
-        let dies = cluster.examinations[node]?.inventory.dies.value
-        // npu-smi often fails on a broken chip. That does not show that the fault is over.
-        let isUnread = dies?.contains { $0.health != .ok && $0.errorCodes.value == nil } ?? true
-        if isUnread, [.passingFault, .fault].contains(cluster.state.nodeFinding(of: node)?.level) {
-            return
+        let readDies = cluster.examinations[node]?.inventory.dies.value
+        let dies = readDies ?? []
+        let lacksErrorCodes = dies.contains { $0.health != .ok && $0.errorCodes.value == nil }
+        if readDies == nil || lacksErrorCodes {
+            // npu-smi often fails on a broken chip. That does not show that a known fault is over.
+            let level = cluster.state.nodeFinding(of: node)?.level
+            if level == .passingFault || level == .fault { return }
         }
-        seen.nodeFindings[node] = .some(
-            NodeFinding(
-                findings.against(node, among: nodes), dies: dies ?? [], isSpare: !cluster.state.runsEngine(on: node)))
+        let isSpare = !cluster.state.runsEngine(on: node)
+        seen.nodeFindings[node] = .some(NodeFinding(findings.against(node, among: nodes), dies: dies, isSpare: isSpare))
     }
 
     /// The findings for a group of these nodes. Nil unless each has sent an inventory for the agreed weights.
     private mutating func findings(of nodes: [NodeID], _ cluster: ClusterKnowledge) -> [GateFinding]? {
         let path = cluster.state.deployment?.modelPath
-        let examined = nodes.compactMap { node in
-            cluster.examinations[node].flatMap {
-                $0.modelPath == path ? ExaminedNode(node, .examined($0)) : nil
-            }
+        var examined: [ExaminedNode] = []
+        for node in nodes {
+            guard let examination = cluster.examinations[node], examination.modelPath == path else { return nil }
+            examined.append(ExaminedNode(node, .examined(examination)))
         }
-        guard examined.count == nodes.count else { return nil }
         let subject = Subject(
             nodes: nodes, times: nodes.compactMap { cluster.inventories[$0]?.time }, revision: cluster.state.revision)
-        known[subject] =
-            known[subject] ?? former[subject]
-            ?? DoctorReport(of: ClusterExamination(nodes: examined, isOneGroup: true))
-            .gate(accepting: GateRules(cluster: cluster).accepted).filter { $0.effect != .unknown }
-        return known[subject]
+        if let cached = known[subject] ?? former[subject] {
+            known[subject] = cached
+            return cached
+        }
+        let report = DoctorReport(of: ClusterExamination(nodes: examined, isOneGroup: true))
+        let found = report.gate(accepting: GateRules(cluster: cluster).accepted).filter { $0.effect != .unknown }
+        known[subject] = found
+        return found
     }
 }
 

@@ -19,7 +19,6 @@ struct ViewPublisher: Sendable {
     private var lastView: LeaderView?
     /// The leader's view of the cluster. Every node shows it in its status.
     private(set) var shownView: LeaderView?
-    var withheld: [ClusterEvent] = []
 
     private var lossCosts: (basis: LossBasis, costs: [LossCost])?
 
@@ -38,21 +37,31 @@ struct ViewPublisher: Sendable {
         nextViewAt = now
     }
 
+    /// Computes what the loss of each node would cost, unless `lossCosts` is still valid.
     mutating func forecast(_ cluster: ClusterKnowledge, _ seen: Observations) {
-        let (state, voters) = (cluster.state, cluster.view.votersHere)
+        let state = cluster.state
+        let voters = cluster.view.votersHere
         let basis = LossBasis(
             epoch: state.epoch, instances: state.instances, taints: state.taints,
             absent: Set(seen.absences.keys), voters: voters, isPaused: state.pause != nil)
         guard basis != lossCosts?.basis else { return }
-        let hasSpareVoter = (voters.count - 1) * 2 > cluster.view.participants.voters.count
         // The costs during a load would be outdated at once.
         let isSettled = state.running.allSatisfy(\.hasServed) && state.retired.isEmpty
+        guard isSettled else {
+            lossCosts = (basis: basis, costs: [])
+            return
+        }
+        let hasSpareVoter = (voters.count - 1) * 2 > cluster.view.participants.voters.count
         let nodes = SchedulerInput(state, seen, at: cluster.wall)
-        lossCosts = (basis, isSettled ? LossCost.all(in: nodes) { hasSpareVoter || !voters.contains($0) } : [])
+        let costs = LossCost.all(in: nodes) { lost in hasSpareVoter || !voters.contains(lost) }
+        lossCosts = (basis: basis, costs: costs)
     }
 
-    mutating func step(_ cluster: ClusterKnowledge, conditions: Conditions, steps: inout StepQueue) {
-        let (now, configuration) = (cluster.now, cluster.configuration)
+    mutating func step(
+        _ cluster: ClusterKnowledge, conditions: Conditions, withheld: [ClusterEvent], steps: inout StepQueue
+    ) {
+        let now = cluster.now
+        let configuration = cluster.configuration
         var view = LeaderView(
             groups: conditions.all,
             reports: awaitedReports(cluster), voters: cluster.view.votersHere.count,
@@ -74,7 +83,8 @@ struct ViewPublisher: Sendable {
 
     /// The reports of the nodes with rank 0 of an ending group. Other ranks wait for them (Worker/StopOrder.swift).
     private func awaitedReports(_ cluster: ClusterKnowledge) -> [NodeReport] {
-        let masters = cluster.state.instances.filter { $0.endReason?.leavesEngineHealthy ?? false }.map { $0.nodes[0] }
+        let ending = cluster.state.instances.filter { $0.endReason?.leavesEngineHealthy == true }
+        let masters = ending.map { $0.nodes[0] }
         return masters.uniqued.compactMap { cluster.reports[$0].map(cluster.view.relevantPart) }
     }
 }
