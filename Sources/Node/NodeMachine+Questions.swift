@@ -37,12 +37,13 @@ extension NodeMachine {
     /// How this node recognises the others. A node without a credential needs the secret.
     public var credentials: [NodeID: Credential] { directory.nodes.contacts.credentials }
 
-    /// The agreed deployment. Nil if there is none, or if this node's file does not allow it.
-    public var allowedDeployment: Deployment? { worker.deployment }
+    /// The number of messages from each peer that no correct node sends.
+    public var rejectedMessages: [NodeID: Int] { inbox.rejectedMessages }
 
     /// The floating address, if this router of this node holds it.
     public func floatingAddress(heldBy router: ShardID) -> Endpoint? {
-        worker.shards[router]?.report.address?.isHeld ?? false ? worker.deployment?.endpoint?.address : nil
+        guard worker.shards.machines[router]?.report.address?.isHeld == true else { return nil }
+        return worker.deployment?.endpoint?.address
     }
 
     /// Whether other nodes reported that this node was removed from the cluster.
@@ -64,10 +65,11 @@ extension NodeMachine {
     public func hostPlan(
         for question: NodeQuestion? = nil, dialect: (LaunchSpec, EngineKind) -> Dialect? = { _, _ in nil }
     ) -> HostPlan {
+        let planner = AgreedHostPlanner(shards: worker.shards)
         switch question {
-        case .facts(let group), .software(let group): worker.hostPlan(of: group)
-        case .preflight(let group): worker.hostPlan(of: group, dialect: dialect)
-        case .reach, .inject, nil: worker.hostPlan()
+        case .facts(let group), .software(let group): return planner.plan(of: group)
+        case .preflight(let group): return planner.plan(of: group, dialect: dialect)
+        case .reach, .inject, nil: return planner.plan()
         }
     }
 
@@ -93,16 +95,19 @@ extension NodeMachine {
     }
 
     /// Why there is no plan, or why a new one cannot be made. Empty if there is nothing to report.
-    public var planNotes: [String] { report.whyNoPlan.map { [$0.text] } ?? [] }
+    public var planNotes: [String] {
+        guard let reason = report.whyNoPlan else { return [] }
+        return [reason.text]
+    }
 
     /// Why each rank of the plan is on its node. Nil before the first plan.
     public var planExplanation: PlanExplanation? { report.planExplanation }
 
     /// The groups of the plan whose last launch failed, even if they will be launched again.
     public var failedGroups: [GroupName] { report.failedGroups }
-}
 
-extension NodeMachine {
+    // MARK: - Metrics
+
     /// The engines of this node that serve, and its routers. Each has the addresses at which its metrics may be.
     public var metricsSources: [ShardID: [Endpoint]] {
         var sources: [ShardID: [Endpoint]] = [:]

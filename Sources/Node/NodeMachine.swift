@@ -15,31 +15,23 @@ import WireProtocol
 
 /// One node.
 public struct NodeMachine: Sendable {
+    /// The most lines of a log in one answer, which must fit into one frame.
+    private static let logLinesLimit = 10_000
+    private static let requesterNameLimit = 100
+
     public let configuration: NodeConfiguration
     public private(set) var consensus: Raft
     private(set) var agreed: AppliedLog
     private(set) var directory: Directory
-    var worker: Worker
-    /// The controller. Nil while another node leads.
-    private(set) var controller: Controller?
-    /// When this node last handed over the leadership because it could not reach some nodes.
-    private var handedOverAt: Instant?
-
-    /// The last view that a leader sent, and when it arrived.
-    private var leaderView = LeaderView(groups: [], reports: [], voters: 0)
-    private var leaderViewAt: Instant?
+    private(set) var worker: Worker
+    private(set) var leadership: Leadership
+    private(set) var inbox: Inbox
     private var requests: Requests
-    private var senders: SenderRules
     private var repair = StateRepair()
     /// When the worker or the controller needs a tick.
     private var partsDeadline: Instant?
-    private var generator: SeededGenerator
     /// This machine has asked the agent to start a new one, and does nothing more.
     private var isOver = false
-    /// The number of frames from each peer that could not be decoded.
-    public private(set) var badFrames: [NodeID: Int] = [:]
-    /// The number of messages from each peer that no correct node sends.
-    public private(set) var rejectedMessages: [NodeID: Int] = [:]
 
     private(set) var now: Instant
     private(set) var wall: WallTime
@@ -64,12 +56,13 @@ public struct NodeMachine: Sendable {
         worker = Worker(directory.view)
         consensus.logRank = directory.logRank
         consensus.isUsable = { AppliedLog.isUsable($0) }
-        senders = SenderRules(at: now)
+        inbox = Inbox(at: now)
         self.consensus = consensus
         self.configuration = configuration
 
+        // A random start keeps an answer to an earlier run from matching. The half leaves room to count up.
         requests = Requests(lastForwarded: generator.next() / 2)
-        self.generator = generator
+        leadership = Leadership(generator: generator)
         self.now = now
         self.wall = wall
     }
@@ -81,7 +74,7 @@ public struct NodeMachine: Sendable {
         _ input: NodeInput, at now: Instant, wall: WallTime, into actions: inout [NodeAction]
     ) -> Instant? {
         guard !isOver else { return nil }
-        // The machine never asks for a longer pause, so the node was suspended.
+        // A tick is due at least every `reportInterval`. For any time beyond that, the node was suspended.
         let pause = now - self.now - configuration.reportInterval
         if pause >= .zero { slept(for: pause, until: now) }
         self.now = now
@@ -92,45 +85,43 @@ public struct NodeMachine: Sendable {
         case .periodic: if !isViewCurrent || !arePartsIdle { stepParts(input, directory: nil) }
         case .other(let forDirectory): stepParts(input, directory: forDirectory)
         }
-        if !senders.held.isEmpty { releaseHeldMessages() }
-        if controller?.publisher.shownView != nil { leaderViewAt = now }
+        if inbox.hasHeldMessages { releaseHeldMessages() }
+        leadership.confirmOwnView(at: now)
         actions += self.actions
         self.actions.removeAll(keepingCapacity: true)
         return nextDeadline
     }
 
     private mutating func stepParts(_ input: NodeInput, directory forDirectory: Directory.Input?) {
-
         let view = updateDirectory(about: forDirectory)
         perform(requests.applied(agreed.index))
         // The worker runs before the controller, so that a leader decides with the newest report of its own node.
         for message in worker.step(input, seeing: view, into: &actions) { sendToLeader(message) }
         partsDeadline = worker.nextDeadline
-        guard let steps = controller?.step(input, seeing: view) else { return }
+        guard let steps = leadership.controller?.step(input, seeing: view) else { return }
         perform(steps)
-        if let shown = controller?.publisher.shownView { leaderView = shown }
-        partsDeadline = earlier(partsDeadline, controller?.nextDeadline)
+        leadership.adoptOwnView()
+        partsDeadline = earlier(partsDeadline, leadership.controller?.nextDeadline)
     }
 
     /// Whether the parts have seen the current state of Raft and SWIM. Most heartbeats and probes change neither.
     /// Always false on a node without a cluster, because its parts use timeouts to decide whether it may begin one.
     private var isViewCurrent: Bool {
         let seen = directory.view
-        return directory.changes.isEmpty && seen.agreed.index == agreed.index
-            && seen.agreed.isCaughtUp == agreed.isCaughtUp
-            && seen.logSummary == consensus.logSummary
-            && seen.logSummary.cluster != nil
-            && (seen.leader?.term ?? consensus.term) == consensus.term
+        guard directory.changes.isEmpty, seen.logSummary.cluster != nil else { return false }
+        guard seen.agreed.index == agreed.index, seen.agreed.isCaughtUp == agreed.isCaughtUp else { return false }
+        if let leader = seen.leader, leader.term != consensus.term { return false }
+        return seen.logSummary == consensus.logSummary
     }
 
     /// Whether no part would do anything in a step with the view that it has.
     private var arePartsIdle: Bool {
-        directory.isIdle && worker.isIdle(at: now, leaderView) && controller?.isIdle(at: now) != false
+        directory.isIdle && worker.isIdle(at: now, leadership.leaderView) && leadership.isIdle(at: now)
     }
 
     /// While this node was suspended, it received no messages. This time does not count against other nodes.
     private mutating func slept(for pause: Duration, until now: Instant) {
-        controller?.slept(for: pause, until: now)
+        leadership.controller?.slept(for: pause, until: now)
         guard pause > .zero else { return }
         directory.slept(for: pause)
         worker.slept(for: pause)
@@ -150,19 +141,21 @@ public struct NodeMachine: Sendable {
         isRemoved && consensus.role != .leader && !consensus.quorum.contains(configuration.local)
     }
 
+    private var hasCluster: Bool { consensus.participants.cluster != nil }
+
     /// The data that all parts read.
     var view: NodeView { view(at: now, wall: wall) }
 
     func view(at now: Instant, wall: WallTime) -> NodeView {
         let isLeader = consensus.role == .leader
+        let collectedReports = isLeader ? leadership.controller?.cluster.reports.all : nil
         return NodeView(
             configuration: configuration, agreed: agreed, consensus: consensus,
             nodes: directory.nodes, streams: directory.streams,
             clocks: isLeader ? directory.clocks : ClockComparison(),
-            reportTimes: isLeader ? controller?.cluster.reportTimes : nil,
-            reports: (isLeader ? controller?.cluster.reports.all : nil) ?? requests.reader.reports,
-            leaderView: leaderView, leaderViewAt: leaderViewAt,
-            at: now, wall: wall)
+            reportTimes: isLeader ? leadership.controller?.cluster.reportTimes : nil,
+            reports: collectedReports ?? requests.reader.reports,
+            leaderView: leadership.leaderView, leaderViewAt: leadership.leaderViewAt, at: now, wall: wall)
     }
 
     // MARK: - Inputs
@@ -187,16 +180,12 @@ public struct NodeMachine: Sendable {
     /// Handles input for Raft, for the leader or for an operator. The worker and the controller select their own input.
     private mutating func handle(_ input: NodeInput) -> Routed {
         switch input {
-        case .frame(let bytes, let sender): return receive(bytes, from: sender)
+        case .frame(let bytes, let sender):
+            let admitted = inbox.admit(bytes, from: sender, consensus, directory, at: now, into: &actions)
+            guard let message = admitted else { return .routine }
+            return receive(message, from: sender)
         case .tick:
-            if !isSilent { driveConsensus(.tick) }
-            if consensus.role == .leader {
-                driveMembership(.heartbeat(unanswered: consensus.silentFollowers(at: now)))
-            }
-            if let due = requests.nextDeadline, due <= now {
-                perform(requests.expire(seeing: view))
-            }
-            driveMembership(.tick)
+            tick()
             return .periodic
         case .streamOpened(let node): return .membership(.streamOpened(node))
         case .keyPresented(let key, let node): return .other(forDirectory: .key(key, of: node))
@@ -213,10 +202,10 @@ public struct NodeMachine: Sendable {
                 return .other(forDirectory: .revoke(node, by: configuration.local))
             }
         case .found(.peer(configuration.local, let id), let answer):
-            controller?.examined(answer, to: id, by: configuration.local)
+            leadership.controller?.examined(answer, to: id, by: configuration.local)
         case .found(let recipient, let answer):
             actions.append(requests.found(answer, for: recipient))
-        case .canaryAnswered(let answer): if controller == nil { sendToLeader(.tested(answer)) }
+        case .canaryAnswered(let answer): if !leadership.isLeading { sendToLeader(.tested(answer)) }
         case .shard, .logFound, .prepared, .routerAnswered, .inherited, .noted,
             .measured, .loadsChanged, .masterProbed, .dialled:
             break
@@ -224,41 +213,27 @@ public struct NodeMachine: Sendable {
         return .other(forDirectory: nil)
     }
 
-    private mutating func receive(_ bytes: [UInt8], from sender: NodeID) -> Routed {
-        let message: WireMessage
-        do {
-            message = try WireMessage(frame: bytes)
-        } catch {
-            // Log this once for each peer. Otherwise a peer of another version would fill the log.
-            if badFrames[sender, default: 0] == 0 {
-                log(.warning, "dropped a frame from \(sender) (further drops are not logged): \(error)")
-            }
-            badFrames[sender, default: 0] += 1
-            return .routine
-        }
-        switch senders.decision(on: message, from: sender, consensus, directory, at: now) {
-        case .accept: return receive(message, from: sender)
-        case .hold: senders.hold(message, from: sender, at: now)
-        case .ignore: break
-        case .drop(let reason): dropped(from: sender, because: reason)
-        }
-        return .routine
+    private mutating func tick() {
+        if !isSilent { driveConsensus(.tick) }
+        if consensus.role == .leader { driveMembership(.heartbeat(unanswered: consensus.silentFollowers(at: now))) }
+        if let due = requests.nextDeadline, due <= now { perform(requests.expire(seeing: view)) }
+        driveMembership(.tick)
     }
 
     /// A removed node does not notice that its leader is gone. It must accept the next one when it is added again.
     private mutating func noteLeader() {
-        if consensus.leader != nil, !isSilent { senders.hadLeaderAt = now }
+        if consensus.leader != nil, !isSilent { inbox.noteLeader(at: now) }
     }
 
     private mutating func releaseHeldMessages() {
         noteLeader()
-        let (confirmed, refuted) = senders.release(consensus, directory, at: now)
-        for held in confirmed {
+        let released = inbox.release(consensus, directory, at: now)
+        for held in released.confirmed {
             let routed = receive(held.message, from: held.sender)
             stepParts(.tick, directory: routed.forDirectory)
         }
-        for held in refuted where held.message.isRaft {
-            dropped(from: held.sender, because: .notElected)
+        for held in released.refuted where held.message.isRaft {
+            inbox.reject(from: held.sender, because: .notElected, into: &actions)
         }
     }
 
@@ -275,33 +250,33 @@ public struct NodeMachine: Sendable {
         case .logSummary(let logSummary):
             return .other(forDirectory: .logSummary(logSummary, from: sender))
         case .report, .findings, .inventory:
-            controller?.cluster.receive(message, from: sender, at: now)
+            leadership.controller?.cluster.receive(message, from: sender, at: now)
             return .periodic
         case .view(let view):
             guard sender == consensus.leader else { return .periodic }
-            (leaderView, leaderViewAt) = (view, now)
-            perform(view.digest.flatMap { repair.compare($0, with: agreed.digest) }, with: sender)
+            leadership.received(view, at: now)
+            if let digest = view.digest { perform(repair.compare(digest, with: agreed.digest), with: sender) }
             return .periodic
         case .snapshotWanted(let offset):
-            guard controller != nil, directory.nodes.contacts.isMember(sender) else { break }
+            guard leadership.isLeading, directory.nodes.contacts.isMember(sender) else { break }
             send(.snapshot(StateRepair.piece(from: offset, of: agreed)), to: sender)
         case .snapshot(let piece):
             guard sender == consensus.leader else { break }
             let limit = configuration.consensus.snapshotBytesLimit
             perform(repair.receive(piece, own: agreed.digest, limitBytes: limit), with: sender)
         case .test(let call): if sender == consensus.leader { actions.append(.callCanary(call)) }
-        case .tested(let answer): controller?.tested(answer, by: sender)
+        case .tested(let answer): leadership.controller?.tested(answer, by: sender)
         case .revoke(let node): return .other(forDirectory: .revoke(node, by: sender))
         case .request(let id, _, _) where !directory.nodes.contacts.isMember(sender):
             answer(.peer(sender, id), .refused(.state(.notMember(sender))))
         case .request(let id, let request, let name):
             serve(request, for: .peer(sender, id), by: name)
         case .answer(let id, let answer):
-            controller?.examined(answer, to: id, by: sender)
+            leadership.controller?.examined(answer, to: id, by: sender)
             perform(requests.answered(id, answer, by: sender, applied: agreed.index))
         case .reportsWanted(let mark):
             let changes =
-                controller?.cluster.reports.changes(after: mark)
+                leadership.controller?.cluster.reports.changes(after: mark)
                 ?? ReportChanges(mark: nil, isWhole: false, reports: [ownReport])
             send(.reports(changes), to: sender)
         case .reports(let changes):
@@ -327,20 +302,21 @@ public struct NodeMachine: Sendable {
             if change.member.state.isGone {
                 if node == consensus.leader { driveConsensus(.leaderSuspected(node)) }
                 perform(requests.lost(node))
-                controller?.cluster.forgetReports(of: node)
+                leadership.controller?.cluster.forgetReports(of: node)
             } else if change.before.isGone {
-                controller?.cluster.cameBack(node, at: now)
+                leadership.controller?.cluster.cameBack(node, at: now)
             }
         }
         consensus.logRank = directory.logRank
-        if consensus.participants.cluster == nil, consensus.quorum.contains(configuration.local) {
+        if !hasCluster, consensus.quorum.contains(configuration.local) {
             // A node that arrives late may have the log of a cluster. Before the first plan or order, this cluster can
             // yield to it without loss.
             consensus.mayForm = directory.hasAskedAll || !state.isUntouched
         }
         if let node = directory.supersededBy { reset(joining: node) }
         // Most inputs change nothing in the directory.
-        return changes.isEmpty && directory.nodes == view.nodes ? view : self.view
+        let isUnchanged = changes.isEmpty && directory.nodes == view.nodes
+        return isUnchanged ? view : self.view
     }
 
     /// Ends this machine. The agent starts a new one.
@@ -353,8 +329,8 @@ public struct NodeMachine: Sendable {
     private mutating func sendToLeader(_ message: WireMessage) {
         var message = message
         if case .report(let report) = message { message = .report(withNotes(report)) }
-        if controller != nil {
-            controller?.cluster.receive(message, from: configuration.local, at: now)
+        if leadership.isLeading {
+            leadership.controller?.cluster.receive(message, from: configuration.local, at: now)
         } else if let leader = consensus.leader {
             send(message, to: leader)
         }
@@ -366,7 +342,7 @@ public struct NodeMachine: Sendable {
     /// Adds the notes of the directory and the controller to this node's report.
     private func withNotes(_ report: NodeReport) -> NodeReport {
         var report = report
-        report.notes += directory.notes + agreed.notes + (controller?.notes ?? [])
+        report.notes += directory.notes + agreed.notes + (leadership.controller?.notes ?? [])
         if repair.differs { report.notes.append(.differingState) }
         return report
     }
@@ -388,7 +364,7 @@ public struct NodeMachine: Sendable {
     }
 
     /// The checks of orders, with the current view. Nil if another node leads.
-    private var admission: OrderAdmission? { controller?.admission(seeing: view) }
+    private var admission: OrderAdmission? { leadership.controller?.admission(seeing: view) }
 
     private mutating func log(_ level: LogLevel, _ text: String) { actions += [.log(level, text)] }
 
@@ -406,12 +382,11 @@ public struct NodeMachine: Sendable {
             case .lacksLeader(let id):
                 actions.append(.answer(id, .refused(report.refusalWithoutLeader)))
             case .compare(let deployment, let id):
-                let scheduler = controller ?? Controller(view, term: consensus.term, seed: 0)
+                // A follower previews with a temporary controller, which never steps.
+                let scheduler = leadership.controller ?? Controller(view, term: consensus.term, seed: 0)
                 let preview = DeploymentPreview(admission: scheduler.admission(seeing: view))
                 actions.append(.answer(id, preview.answer(for: deployment)))
-            case .settled(let subject, let isRefused):
-                if subject == .succession, !isRefused { handedOverAt = now }
-                controller?.settled(subject, isRefused: isRefused, at: now)
+            case .settled(let subject, let isRefused): leadership.settled(subject, isRefused: isRefused, at: now)
             }
         }
     }
@@ -420,7 +395,8 @@ public struct NodeMachine: Sendable {
     private mutating func serve(_ request: PeerRequest, for asker: Recipient, by name: String?) {
         // The node is the authenticated sender, so no node can give an order in the name of another one.
         let node = if case .peer(let sender, _) = asker { sender } else { configuration.local }
-        let requester = Requester(name: name?.printable.shortened(to: 100) ?? "nobody", node: node)
+        let shownName = name?.printable.shortened(to: Self.requesterNameLimit)
+        let requester = Requester(name: shownName ?? "nobody", node: node)
         // The event list records only agreed orders, so log every order here.
         if request.isOrder { log(.info, "an order arrives from \(requester.name) on \(node)") }
         switch request {
@@ -430,38 +406,52 @@ public struct NodeMachine: Sendable {
         // A replaced leader may not know yet that it no longer leads. Therefore a majority must confirm this leader.
         case .confirm: driveConsensus(.read(requests.newRead(for: asker)))
         case .inventory(let node):
-            answer(asker, controller?.cluster.sentInventory(of: node) ?? deposed)
+            answer(asker, leadership.controller?.cluster.sentInventory(of: node) ?? deposed)
         case .examine(let question, let index):
             let action = requests.work(.examine(asker, question.bounded), for: asker)
-            guard case .examine = action, index > agreed.index else {
-                return actions.append(action)
+            if case .examine = action, index > agreed.index {
+                // The question is about the state at `index`, which this node has not applied yet.
+                requests.postponed.append((index, action))
+            } else {
+                actions.append(action)
             }
-            requests.postponed.append((index, action))
         case .log(let shard, let lines, let from):
-            // The answer must fit into one frame.
-            let read = NodeAction.readLog(asker, shard: shard, lastLines: min(lines, 10_000), from: from)
+            let read = NodeAction.readLog(asker, shard: shard, lastLines: min(lines, Self.logLinesLimit), from: from)
             actions.append(requests.work(read, for: asker))
         }
     }
 
     private mutating func propose(_ order: Order, for asker: Recipient, by requester: Requester) {
-        guard let admission else { return answer(asker, deposed) }
+        guard let admission else {
+            answer(asker, deposed)
+            return
+        }
         if let refusal = admission.refusal(of: order, consensus) {
-            return answer(asker, .refused(refusal))
+            answer(asker, .refused(refusal))
+        } else if case .members(.lead(let node)) = order {
+            transferLeadership(to: node, for: asker)
+        } else {
+            enqueue(order, for: asker, by: requester)
         }
-        if case .members(.lead(let node)) = order {
-            guard node != configuration.local else {
-                return answer(asker, .accepted(.unchanged(.leader(node))))
-            }
-            return driveConsensus(.transferLeadership(to: node, requests.newProposal(for: .asker(asker))))
+    }
+
+    private mutating func transferLeadership(to node: NodeID, for asker: Recipient) {
+        if node == configuration.local {
+            answer(asker, .accepted(.unchanged(.leader(node))))
+        } else {
+            driveConsensus(.transferLeadership(to: node, requests.newProposal(for: .asker(asker))))
         }
-        if consensus.participants.cluster == nil { driveConsensus(.form) }
-        guard consensus.participants.cluster != nil else {
-            return answer(asker, .refused(.forming(waitsFor: [])))
+    }
+
+    /// Passes an order to the controller. An order forms the cluster if there is none yet.
+    private mutating func enqueue(_ order: Order, for asker: Recipient, by requester: Requester) {
+        if !hasCluster { driveConsensus(.form) }
+        guard hasCluster else {
+            answer(asker, .refused(.forming(waitsFor: [])))
+            return
         }
-        if !(controller?.orders.add(order, from: asker, by: requester) ?? false) {
-            answer(asker, .refused(.tooManyQuestions(of: requester.node)))
-        }
+        let isQueued = leadership.controller?.orders.add(order, from: asker, by: requester) == true
+        if !isQueued { answer(asker, .refused(.tooManyQuestions(of: requester.node))) }
     }
 
     private var deposed: PeerAnswer { .refused(.deposed(mayBeAgreed: false)) }
@@ -489,12 +479,12 @@ public struct NodeMachine: Sendable {
                 perform(requests.receive(effect, applied: agreed.index))
             case .rejected(let reason, let sender): rejected(reason, from: sender)
             case .resumed(let notIntact):
-                controller?.roster.unasked = directory.unasked
+                leadership.controller?.roster.unasked = directory.unasked
                 log(.warning, directory.continuationText(without: notIntact))
             case .disk(let node, let update):
                 log(update == .trusted ? .info : .warning, "\(node) \(update)")
             case .roleChanged(let role, let term, let leader):
-                roleChanged(role, term, leader: leader)
+                if role == .leader { lead(in: term) } else { follow(leader, in: term) }
             }
         }
         agreed.catchUp(with: consensus)
@@ -506,9 +496,8 @@ public struct NodeMachine: Sendable {
             .event($0, isNew: agreed.isNew(at: entry.index), isOwn: agreed.isOwn(entry))
         }
         perform(requests.committed(entry, hasEffect: events != nil))
-        if agreed.index.value - consensus.snapshotIndex.value >= configuration.logLimit || !repair.isSaved {
-            compact()
-        }
+        let isLogFull = agreed.index.value - consensus.snapshotIndex.value >= configuration.logLimit
+        if isLogFull || !repair.isSaved { compact() }
     }
 
     private mutating func compact() {
@@ -523,7 +512,6 @@ public struct NodeMachine: Sendable {
             log(.error, "the agreed state differed from that of \(leader); its snapshot is taken")
             agreed.restore(store, at: agreed.index, of: agreed.term)
             directory.compareDeployment(with: agreed.state)
-
             compact()
         case nil: break
         }
@@ -531,52 +519,33 @@ public struct NodeMachine: Sendable {
 
     private mutating func rejected(_ reason: RaftRejection, from sender: NodeID) {
         // A node that started without a cluster and then finds one has nothing to lose.
-        if case .contradictsCommitted = reason, consensus.participants.cluster == nil, sender == consensus.leader {
+        if case .contradictsCommitted = reason, !hasCluster, sender == consensus.leader {
             reset(joining: sender)
         }
-        dropped(from: sender, because: .raft(reason))
+        inbox.reject(from: sender, because: .raft(reason), into: &actions)
     }
 
-    /// Logged once for each peer, like frames that cannot be decoded.
-    private mutating func dropped(from sender: NodeID, because violation: SenderRules.Violation) {
-        if rejectedMessages[sender, default: 0] == 0 {
-            log(.error, "dropped a message from \(sender) (further drops are not logged): \(violation.text)")
-        }
-        rejectedMessages[sender, default: 0] += 1
+    private mutating func lead(in term: Term) {
+        guard !leadership.isLeading else { return }
+        agreed.leads(in: term)
+        log(.info, "this node leads in term \(term)")
+        leadership.begin(term, seeing: view)
+        if !hasCluster { leadership.controller?.roster.unasked = directory.unasked }
+        leadership.forgetOldView(at: now, reportInterval: configuration.reportInterval)
     }
 
-    private mutating func roleChanged(_ role: RaftRole, _ term: Term, leader: NodeID?) {
-        if role == .leader {
-            guard controller == nil else { return }
-            agreed.leads(in: term)
-            log(.info, "this node leads in term \(term)")
-            controller = Controller(view, term: term, handedOverAt: handedOverAt, seed: generator.next())
-            if consensus.participants.cluster == nil {
-                controller?.roster.unasked = directory.unasked
-            }
-            forgetOldView()
-            return
-        }
-        if let controller {
+    /// This node has another role than that of the leader. `leader` is nil while none is known.
+    private mutating func follow(_ leader: NodeID?, in term: Term) {
+        if let controller = leadership.controller {
             requests.reader.inherit(controller.cluster.reports.all)
             for asker in controller.orders.askers { answer(asker, deposed) }
             let why = controller.cluster.term == term ? "too few voters answer it" : "term \(term) has begun elsewhere"
             log(.info, "this node no longer leads: \(why)")
         }
-        controller = nil
-        leaderView.settings = []
-        if let leader {
-            forgetOldView()
-            log(.info, "\(leader) leads in term \(term)")
-            perform(requests.askForReports(seeing: view))
-        }
-    }
-
-    /// Discards the view of an earlier leader, unless it is very recent.
-    private mutating func forgetOldView() {
-        guard let leaderViewAt, now - leaderViewAt > configuration.reportInterval * 2 else {
-            return
-        }
-        (leaderView.groups, leaderView.reports) = ([], [])
+        leadership.follow()
+        guard let leader else { return }
+        leadership.forgetOldView(at: now, reportInterval: configuration.reportInterval)
+        log(.info, "\(leader) leads in term \(term)")
+        perform(requests.askForReports(seeing: view))
     }
 }

@@ -70,17 +70,22 @@ struct HostPlanner {
     func plan(for groups: [Assignment], dialect: (LaunchSpec, EngineKind) -> Dialect?) -> HostPlan {
         let shards = plannedShards(of: groups, dialect: dialect)
         let own = shards.map(\.spec).filter(\.role.isEngine)
-        let examples = groups.filter(\.role.isEngine).grouped(by: \.role).map { $0.members[0] }
+        let oneOfEachRole = groups.filter(\.role.isEngine).grouped(by: \.role).map { $0.members[0] }
+        let isSpare = own.isEmpty
+        let engines = isSpare ? plannedShards(of: oneOfEachRole, as: .master, dialect: dialect).map(\.spec) : own
         return HostPlan(
             engine: deployment.engine, modelPath: deployment.modelPath,
             python: deployment.profile.command.first ?? "python3",
             sources: deployment.profile.source,
             shards: shards,
             floatingAddress: deployment.endpoint?.address,
-            engines: own.isEmpty ? plannedShards(of: examples, as: .master, dialect: dialect).map(\.spec) : own,
-            hasPreflight: deployment.engine.isSGLang && deployment.policy.hasPreflight
-                && deployment.policy.launchGate != .off,
+            engines: engines,
+            hasPreflight: hasPreflight,
             searchPaths: own.first?.environment.searchPaths ?? deployment.profile.searchPaths)
+    }
+
+    private var hasPreflight: Bool {
+        deployment.engine.isSGLang && deployment.policy.hasPreflight && deployment.policy.launchGate != .off
     }
 
     private func plannedShards(
@@ -115,42 +120,47 @@ struct HostPlanner {
                 }, stage: stage(group.name), refusal: refusal)
         }
     }
-
 }
 
-extension Worker {
+/// Makes the plan of this host from the agreed state and from the shards that it has.
+struct AgreedHostPlanner: NodePart {
+    let shards: LocalShards
+
+    var view: NodeView { shards.view }
+
     /// The plan for one group or for all. The file's deployment stands in while this node has no agreed one.
-    func hostPlan(
+    func plan(
         of group: GroupName? = nil, dialect: (LaunchSpec, EngineKind) -> Dialect? = { _, _ in nil }
     ) -> HostPlan {
+        let agreed = shards.deployments.current
         let planner = HostPlanner(
-            deployment: deployment ?? configuration.deployment, local: local,
-            interface: configuration.interface,
-            generation: { nextShard(of: $0, .master).generation }, stage: { stage(of: $0) })
-        let groups = (state.plan?.groups ?? []).filter { group == nil || $0.name == group }
-        var plan = planner.plan(for: deployment == nil ? [] : groups, dialect: dialect)
-        plan.allowanceRefusal = checked?.refusal
+            deployment: agreed ?? configuration.deployment, local: local, interface: configuration.interface,
+            generation: { generation(of: $0.name) }, stage: { stage(of: $0) })
+        let groups = plannedGroups.filter { group == nil || $0.name == group }
+        var plan = planner.plan(for: agreed == nil ? [] : groups, dialect: dialect)
+        plan.allowanceRefusal = shards.deployments.refusal
         plan.isBeforeHandover = state.provenRevision == 0 && !hasLaunchedEngine
         return plan
     }
 
+    private var plannedGroups: [Assignment] { state.plan?.groups ?? [] }
+
     private var hasLaunchedEngine: Bool {
-        let own = (state.plan?.groups ?? []).filter { $0.role.isEngine && $0.nodes.contains(local) }
+        if shards.hasEngine { return true }
+        let own = plannedGroups.filter { $0.role.isEngine && $0.nodes.contains(local) }
         return own.contains { state.record(of: $0.name).generation != .none }
-            || shards.keys.contains { $0.group.role?.isEngine == true }
     }
 
     private func stage(of group: GroupName) -> ShardOfPlan.Stage {
-        let own = shards.filter { $0.key.group == group && !$0.value.isGone }.map(\.value)
+        let own = shards.machines.filter { $0.key.group == group && !$0.value.isGone }.map(\.value)
         if own.isEmpty { return .planned }
         return own.allSatisfy { $0.report.state == .waiting } ? .waitsForPorts : .begun
     }
 
-    /// The shard that runs now, or the one that will run next.
-    func nextShard(of group: Assignment, _ rank: NodeRank) -> ShardID {
-        let record = state.record(of: group.name)
-        return ShardID(
-            group: group.name, generation: record.hasCurrent ? record.generation : record.nextGeneration, rank: rank)
+    /// The generation that runs now, or the one that will run next.
+    private func generation(of group: GroupName) -> Generation {
+        let record = state.record(of: group)
+        return record.hasCurrent ? record.generation : record.nextGeneration
     }
 }
 

@@ -9,88 +9,79 @@ import Planning
 import Profiles
 import Supervision
 
-extension Worker {
+/// Makes the request and the command for the launch of one shard.
+struct LaunchPreparation {
     /// The command of the router whose arguments the rehearsal router accepts.
     private static let rehearsedRouter = ["python3", "-m", "sglang_router.launch_router"]
 
-    mutating func prepare(_ shard: ShardID) {
-        guard let (group, deployment) = launchable(shard) else { return }
+    let shard: ShardID
+    let instance: Instance
+    /// The assignment of `instance`, with the ports of its generation.
+    let group: Assignment
+    let deployment: Deployment
+    let interface: String
+
+    private var isRehearsal: Bool { deployment.engine == .rehearsal }
+    private var isRouter: Bool { group.role == .router }
+
+    /// What the agent needs to prepare the host.
+    var request: LaunchRequest {
         let profile = deployment.profile
         let spec = LaunchSpec.make(
-            profile: profile, modelPath: deployment.modelPath, group: group, rank: shard.rank,
-            interface: configuration.interface)
+            profile: profile, modelPath: deployment.modelPath, group: group, rank: shard.rank, interface: interface)
         let ports = PortMap(profile: profile, group: group, rank: shard.rank, generation: shard.generation)
-        let request = LaunchRequest(
+        return LaunchRequest(
             spec: spec, engine: deployment.engine, endpoints: ports.mustBeFree,
-            keyFile: group.role == .router ? profile.routerKeyFile : nil)
-        actions.append(.prepare(shard, request))
+            keyFile: isRouter ? profile.routerKeyFile : nil)
     }
 
-    mutating func prepared(_ shard: ShardID, _ result: PreparationResult) {
-        guard shards[shard]?.report.state == .waiting else { return }
-        switch result {
-        case .portsInUse(let ports):
-            for port in ports.prefix(1) {
-                drive(shard, .prepared(obstacle: .portInUse(port.endpoint, port.reason)))
-            }
-        case .noKey(let error): drive(shard, .prepared(obstacle: .noKey(error)))
-        case .ready(let software): launch(shard, with: software)
+    /// The command, translated for the installed software.
+    func command(
+        for installed: InstalledSoftware, loggingInto actions: inout [NodeAction]
+    ) throws(DialectRefusal) -> LaunchSpec {
+        if let version = installed.version { actions.append(.log(.info, "SGLang \(version) is installed here")) }
+        let software = assumingAgreedVersion(installed)
+        if let doubt = software.doubt { actions.append(.log(.warning, "\(shard): \(doubt)")) }
+
+        var profile = deployment.profile.withPorts(of: group)
+        if let router = routerCommand(in: software) { profile = try profile.withRouter(router) }
+        var spec = try LaunchSpec.make(
+            profile: profile, modelPath: deployment.modelPath, group: group, rank: shard.rank,
+            interface: interface, sglang: software.dialect, workers: instance.workers)
+
+        if software.breaksWithMetrics == true, profile.addsMetrics(to: group.role) {
+            spec.argv.removeAll { $0 == Profile.metricsFlag }
+            let warning = "\(shard) is launched without \(Profile.metricsFlag), which breaks the installed SGLang"
+            actions.append(.log(.warning, warning))
         }
+        if isRehearsal { spec.selectRehearsedVersion(of: profile) }
+        if isRouter, let address = deployment.endpoint?.address {
+            spec.floatingAddress = address
+            if group.http.port != address.port { spec.routerPort = group.http.port }
+        }
+        if !spec.translations.isEmpty, let program = programName(in: software) {
+            let changes = spec.translations.map(\.summary).joined(separator: "; ")
+            actions.append(.log(.info, "\(shard) is launched with arguments translated for \(program): \(changes)"))
+        }
+        return spec
     }
 
-    private mutating func launch(_ shard: ShardID, with software: InstalledSoftware) {
-        guard let (group, deployment) = launchable(shard) else { return }
-        guard !software.lacksRouter else {
-            return drive(shard, .prepared(obstacle: .softwareChanged))
-        }
-        if let version = software.version { log(.info, "SGLang \(version) is installed here") }
-        // A node that knows nothing about its SGLang probably has that of the other ranks.
-        let agreed = software.sglang == nil ? nil : state.instance(shard.id)?.sglang
-        var software = software
-        if software.dialect == nil, let agreed { software.sglang = .known(agreed.description) }
-        if let doubt = software.doubt { log(.warning, "\(shard): \(doubt)") }
-        let isRehearsal = deployment.engine == .rehearsal
-        let router = isRehearsal && group.role == .router ? Self.rehearsedRouter : software.router?.value
-        do throws(DialectRefusal) {
-            var profile = deployment.profile.withPorts(of: group)
-            if let router { profile = try profile.withRouter(router) }
-            var spec = try LaunchSpec.make(
-                profile: profile, modelPath: deployment.modelPath, group: group, rank: shard.rank,
-                interface: configuration.interface, sglang: software.dialect,
-                workers: state.instance(shard.id)?.workers ?? [])
-            if software.breaksWithMetrics == true, profile.addsMetrics(to: group.role) {
-                spec.argv.removeAll { $0 == Profile.metricsFlag }
-                log(.warning, "\(shard) is launched without \(Profile.metricsFlag), which breaks the installed SGLang")
-            }
-            if isRehearsal { spec.selectRehearsedVersion(of: profile) }
-            if group.role == .router, let address = deployment.endpoint?.address {
-                spec.floatingAddress = address
-                if group.http.port != address.port { spec.routerPort = group.http.port }
-            }
-            if let program = software.sglang.map({ "SGLang \($0.value ?? "without a version")" })
-                ?? software.router?.value?.joined(separator: " "), !spec.translations.isEmpty
-            {
-                let changes = spec.translations.map(\.summary).joined(separator: "; ")
-                log(.info, "\(shard) is launched with arguments translated for \(program): \(changes)")
-            }
-            drive(shard, .prepared(obstacle: nil))
-            actions.append(.launch(shard, spec, deployment.engine))
-        } catch {
-            drive(shard, .refused(.untranslatable(error)))
-        }
+    /// A node that knows nothing about its SGLang probably has that of the other ranks.
+    private func assumingAgreedVersion(_ installed: InstalledSoftware) -> InstalledSoftware {
+        let needsSGLang = installed.sglang != nil
+        guard needsSGLang, installed.dialect == nil, let agreed = instance.sglang else { return installed }
+        var software = installed
+        software.sglang = .known(agreed.description)
+        return software
     }
 
-    /// What a shard is launched from. Nil if it can no longer be launched, and then the shard fails. The next
-    /// generation may already be agreed before this node may act on it, and a waiting shard would block it.
-    private mutating func launchable(_ shard: ShardID) -> (Assignment, Deployment)? {
-        guard let group = launchedGroup(of: shard),
-            let instance = state.instance(shard.id),
-            let deployment = deployment(ofRevision: instance.revision),
-            deployment.profile.hasCommand(for: group)
-        else {
-            drive(shard, .refused(checked?.refusal.map { .notAllowed($0) } ?? .superseded))
-            return nil
-        }
-        return (group.launched(in: shard.generation, of: deployment.profile), deployment)
+    private func routerCommand(in software: InstalledSoftware) -> [String]? {
+        if isRehearsal, isRouter { return Self.rehearsedRouter }
+        return software.router?.value
+    }
+
+    private func programName(in software: InstalledSoftware) -> String? {
+        if let sglang = software.sglang { return "SGLang \(sglang.value ?? "without a version")" }
+        return software.router?.value?.joined(separator: " ")
     }
 }

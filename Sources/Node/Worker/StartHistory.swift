@@ -27,8 +27,11 @@ public struct StartHistory: JSONInlined, Hashable, Sendable {
             instance?.revision.description, shard.group.role?.rawValue,
             instance?.sglang?.description,
         ].compactMap { $0 }.joined(separator: " ")
-        if key != cacheKey || starts.last?.end?.outcome ?? .failed == .failed {
-            (cache, cacheKey) = ("\(time.millisecondsSinceEpoch)", key)
+        // A start without a known end counts as failed, because it may have left a partial cache.
+        let lastOutcome = starts.last?.end?.outcome ?? .failed
+        if key != cacheKey || lastOutcome == .failed {
+            cache = "\(time.millisecondsSinceEpoch)"
+            cacheKey = key
         }
         let served = starts.last { $0.end?.outcome == .served }
         starts = [served, starts.last].compactMap { $0 }.uniqued.filter { $0.shard != shard }
@@ -39,8 +42,11 @@ public struct StartHistory: JSONInlined, Hashable, Sendable {
     /// phase keeps its time.
     public mutating func logged(_ phases: [PhaseStart], by shard: ShardID) {
         guard let index = starts.firstIndex(where: { $0.shard == shard }) else { return }
-        let known = starts[index].phases.last?.phase
-        starts[index].phases += phases.filter { new in known.map { $0 < new.phase } ?? true }
+        if let lastKnown = starts[index].phases.last?.phase {
+            starts[index].phases += phases.filter { lastKnown < $0.phase }
+        } else {
+            starts[index].phases = phases
+        }
     }
 
     /// Records the ends of the starts that the agreed state has.
@@ -65,7 +71,8 @@ extension ReplicatedState {
         }
         // The event list has dropped the event.
         if let time = instance(id)?.servesSince { return .init(.served, at: time) }
-        let isOver = record(of: id.group).lastGeneration >= id.generation && !(instance(id)?.isRunning ?? false)
-        return isOver ? .init(.failed, at: now) : nil
+        if instance(id)?.isRunning == true { return nil }
+        let wasLaunched = record(of: id.group).lastGeneration >= id.generation
+        return wasLaunched ? .init(.failed, at: now) : nil
     }
 }

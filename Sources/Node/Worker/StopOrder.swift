@@ -14,53 +14,102 @@ import Profiles
 import Supervision
 import WireProtocol
 
-extension Worker {
-    /// The time for the report of rank 0's end to arrive here, in addition to its grace period.
-    static let propagationTime = Duration.seconds(5)
+/// The shards whose generation is over, and that wait before they stop.
+struct StopOrder: Sendable {
+    /// Until when each shard waits at most.
+    private var limits: [ShardID: Instant] = [:]
 
-    /// The time that a balancer gets to notice the router that was started last.
-    static let balancerDelay = Duration.seconds(5)
+    var hasWaitingShards: Bool { !limits.isEmpty }
 
-    /// Whether a shard whose generation is over must wait before it stops.
-    mutating func waitsToStop(_ shard: ShardID) -> Bool {
-        guard let delay = longestDelay(of: shard) else {
-            stopLimits[shard] = nil
+    func nextDeadline(after now: Instant) -> Instant? { limits.values.filter { $0 > now }.min() }
+
+    mutating func keepOnly(_ shards: [ShardID]) { limits = limits.filter { shards.contains($0.key) } }
+
+    /// Begins or continues the wait of a shard. The first `delay` sets the limit, and nil ends the wait.
+    /// - Returns: whether the shard still waits.
+    mutating func holdBack(_ shard: ShardID, forAtMost delay: Duration?, at now: Instant) -> Bool {
+        guard let delay else {
+            limits[shard] = nil
             return false
         }
-        let limit = stopLimits[shard] ?? now + delay
-        stopLimits[shard] = now < limit ? limit : nil
-        return now < limit
+        let limit = limits[shard] ?? (now + delay)
+        let waits = now < limit
+        limits[shard] = waits ? limit : nil
+        return waits
+    }
+}
+
+/// Decides how long a shard waits before it stops, and how long it may then take.
+struct StopRules: NodePart {
+    /// The time for the report of rank 0's end to arrive here, in addition to its grace period.
+    private static let propagationTime = Duration.seconds(5)
+    /// The time that a balancer gets to notice the router that was started last.
+    private static let balancerDelay = Duration.seconds(5)
+    /// The grace period of a shard that cannot finish its requests, or whose devices the service needs.
+    private static let shortGrace = Duration.seconds(3)
+
+    let view: NodeView
+
+    // MARK: - The grace period
+
+    /// How long a shard may take to end. Only rank 0 of a predecessor that ends as planned finishes its requests. After
+    /// a failure, an engine would wait in vain for its requests, and the next load waits for its devices.
+    func grace(of shard: ShardID) -> Duration {
+        guard let instance = state.instance(shard.id), let cause = instance.endReason else {
+            return timing.stopGrace
+        }
+        let short = min(timing.stopGrace, Self.shortGrace)
+        if instance.isDraining, shard.rank == .master {
+            let hasLostNode = instance.nodes.contains { isLost($0) }
+            if hasLostNode || prolongsOutage(instance) { return short }
+            return timing.drainTimeout
+        }
+        let mayHang = cause.kind == .nodeLost || instance.servesSince != nil
+        if mayHang, !cause.leavesEngineHealthy { return short }
+        let givesWay = cause.kind == .planChanged || cause.kind == .dependency
+        if givesWay, isServiceDown { return short }
+        return timing.stopGrace
     }
 
-    private func longestDelay(of shard: ShardID) -> Duration? {
-        if shard.group.role == .router, shards[shard]?.isRunning == true,
-            state.instance(shard.id)?.isDraining ?? false, case .balancer = deployment?.endpoint
-        {
+    private var isServiceDown: Bool { state.service.current?.level == .notServing }
+
+    private func prolongsOutage(_ instance: Instance) -> Bool {
+        let isUnplanned = isServiceDown && state.service.current?.cause?.isPlanned == false
+        return isUnplanned && state.delaysService(instance)
+    }
+
+    private func isLost(_ node: NodeID) -> Bool {
+        guard !view.hostAnswers(node), let since = absentSince(node) else { return false }
+        return now - since >= timing.stableView
+    }
+
+    // MARK: - The wait before the stop
+
+    /// How long a running shard waits at most before it stops. Nil if it has nothing to wait for.
+    func longestDelay(of shard: ShardID, in deployment: Deployment?) -> Duration? {
+        guard let instance = state.instance(shard.id) else { return nil }
+        if shard.group.role == .router, instance.isDraining, case .balancer = deployment?.endpoint {
             return Self.balancerDelay
         }
-        // The requests of a predecessor go on while the agent of rank 0 restarts.
-        let hasRequests = state.instance(shard.id)?.isDraining ?? false
-        guard let master = masterToWaitFor(shard),
-            absentSince(master) == nil || hasRequests && view.hostAnswers(master),
-            !isMasterGone(of: shard, on: master)
-        else { return nil }
-        return grace(of: ShardID(group: shard.group, generation: shard.generation, rank: .master))
-            + Self.propagationTime
+        guard shard.rank != .master, instance.endReason?.leavesEngineHealthy == true else { return nil }
+        let master = ShardID(group: shard.group, generation: shard.generation, rank: .master)
+        let masterNode = instance.nodes[0]
+        guard mayFinishRequests(instance, on: masterNode), !hasEnded(master, on: masterNode) else { return nil }
+        return grace(of: master) + Self.propagationTime
     }
 
-    /// The node of rank 0, if this shard must wait for it.
-    private func masterToWaitFor(_ shard: ShardID) -> NodeID? {
-        guard shard.rank != .master, shards[shard]?.isRunning == true,
-            let instance = state.instance(shard.id), instance.endReason?.leavesEngineHealthy ?? false
-        else { return nil }
-        return instance.nodes[0]
+    private func mayFinishRequests(_ instance: Instance, on masterNode: NodeID) -> Bool {
+        if absentSince(masterNode) == nil { return true }
+        // The requests of a predecessor go on while the agent of rank 0 restarts.
+        return instance.isDraining && view.hostAnswers(masterNode)
     }
 
     /// Whether rank 0 has ended, according to its node's last report.
-    private func isMasterGone(of shard: ShardID, on node: NodeID) -> Bool {
+    private func hasEnded(_ master: ShardID, on node: NodeID) -> Bool {
         guard let report = view.reportOfMaster(on: node) else { return false }
-        let master = ShardID(group: shard.group, generation: shard.generation, rank: .master)
+        if let shard = report[master] { return shard.state.isOver }
         // A node without this shard will not start it either if it has applied the end of the generation.
-        return report[master]?.state.isOver ?? (report.applied >= view.agreed.endings[shard.group] ?? .zero)
+        let endIndex = view.agreed.endings[master.group] ?? .zero
+        return report.applied >= endIndex
     }
 }

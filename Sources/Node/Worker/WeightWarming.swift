@@ -13,23 +13,26 @@ public struct WeightWarming: Hashable, Sendable {
     public let isPaused: Bool
 }
 
-extension Worker {
-    /// Nil unless this node is an idle spare. A router does not count, because it needs little memory.
-    var weightWarming: WeightWarming? {
-        guard view.agreed.isCaughtUp, !view.nodes.isRemoved, state.isWanted,
-            state.cordon(of: local) == nil,
-            let deployment, deployment.engine != .rehearsal, let plan = state.plan
-        else { return nil }
+extension WeightWarming {
+    /// Nil unless the node of `shards` is an idle spare. A router does not count, because it needs little memory.
+    init?(beside shards: LocalShards) {
+        let view = shards.view
+        let state = view.agreed.state
+        let local = view.configuration.local
+        guard view.agreed.isCaughtUp, state.isWanted, let plan = state.plan else { return nil }
+        guard !view.nodes.isRemoved, state.cordon(of: local) == nil else { return nil }
+        guard let deployment = shards.deployments.current, deployment.engine != .rehearsal else { return nil }
+
         let running = state.running.filter { $0.role.isEngine }
         let groups = plan.groups.filter(\.role.isEngine) + running.map(\.assignment)
-        guard !groups.contains(where: { $0.rank(of: local) != nil }),
-            !shards.keys.contains(where: { $0.group.role?.isEngine == true })
-        else { return nil }
-        return WeightWarming(modelPath: deployment.modelPath, isPaused: running.contains { !$0.hasServed })
+        let hasRank = groups.contains { $0.rank(of: local) != nil }
+        guard !hasRank, !shards.hasEngine else { return nil }
+        let isAnyLoading = running.contains { !$0.hasServed }
+        self.init(modelPath: deployment.modelPath, isPaused: isAnyLoading)
     }
 }
 
 extension NodeMachine {
     /// Nil unless this node is an idle spare.
-    public var weightWarming: WeightWarming? { worker.weightWarming }
+    public var weightWarming: WeightWarming? { WeightWarming(beside: worker.shards) }
 }

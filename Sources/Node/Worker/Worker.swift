@@ -1,5 +1,6 @@
 // The worker compares the agreed state with the shards on this node. It launches missing shards and ends outdated ones.
-// It reports the shards and their log findings to the leader.
+// It reports the shards and their log findings to the leader. Each of its parts owns its state, and the worker passes
+// values between them.
 
 import Ascend
 import Base
@@ -10,130 +11,123 @@ import Profiles
 import Supervision
 import WireProtocol
 
-/// The state of all shards on this node.
+/// Runs the shards of this node.
 struct Worker: NodePart, Sendable {
-    var view: NodeView
-    var actions: [NodeAction] = []
+    /// The maximum number of `agentNotes`. People read them, and every report contains them.
+    private static let notesLimit = 20
 
-    var shards: [ShardID: ShardMachine] = [:]
-    /// The clusters that launched the shards of earlier runs of this agent.
-    var launchers: [ShardID: ClusterNumber] = [:]
-    /// The agreed deployment. `refusal` says why this node's file does not allow it, and is nil if it does.
-    private(set) var checked: (deployment: Deployment, refusal: AllowanceRefusal?)?
-    /// Until when each outdated shard waits for the end of rank 0.
-    var stopLimits: [ShardID: Instant] = [:]
-    var routers: [ShardID: RunningRouter] = [:]
-    var reach = WorkerReach()
+    private(set) var view: NodeView
+    private(set) var shards: LocalShards
+    private var routers: LocalRouters
+    private var cannLogs = CANNLogRequests()
+    private var unwatched = UnwatchedSchedulers()
+    private var sender: ReportSender
 
-    /// The log findings of the shards. They are kept until a newer generation is launched.
-    var logFindings: [ShardID: ShardFindings] = [:]
-    /// The shards of degraded groups whose CANN logs were already read.
-    var alreadyRead: Set<ShardID> = []
-    /// Since when each group serves although not all its schedulers on this node were found.
-    var unwatchedSince: [ShardID: Instant] = [:]
     /// The agent's notes about this node for operators.
-    var agentNotes: [NodeNote] = []
-    /// The metrics of the shards. A change causes no message, because the next periodic report contains it.
-    var metrics: [ShardMetrics] = []
-    /// The periodic report contains this too.
-    var loads = LoadReport()
-    /// The digest and the document of this node's inventory.
-
-    var inventory: SentInventory?
-
-    var sentReport: LastSent<NodeReport>
-    var sentFindings = LastSent<NodeLogFindings>(interval: .seconds(4))
-    var sentInventory = LastSent<SentInventory>(interval: nil)
-    /// The earliest time to send the next inventory.
-    var inventoryDue = Instant.zero
+    private var agentNotes: [NodeNote] = []
+    /// A change of `metrics` or `loads` causes no message, because the next periodic report contains both.
+    private var metrics: [ShardMetrics] = []
+    private var loads = LoadReport()
 
     /// The basis of the last decision.
     private var basis: Basis?
 
     init(_ view: NodeView) {
         self.view = view
-        sentReport = LastSent(interval: view.configuration.reportInterval)
+        shards = LocalShards(view)
+        routers = LocalRouters(view)
+        sender = ReportSender(reportInterval: view.configuration.reportInterval)
     }
+
+    /// The agreed deployment. Nil if there is none, or if this node's file does not allow it.
+    var deployment: Deployment? { shards.deployments.current }
 
     /// Handles an input for the worker, and starts or ends shards to match the agreed state.
     /// - Returns: the messages for the leader.
     mutating func step(_ input: NodeInput, seeing view: NodeView, into actions: inout [NodeAction]) -> [WireMessage] {
         self.view = view
-        if state.deployment != checked?.deployment { checkDeployment() }
-        handle(input)
+        shards.see(view)
+        routers.see(view)
+        handle(input, into: &actions)
+
         let current = Basis(self)
-        let isNew = current != basis
+        let hasChanged = current != basis
         basis = current
-        if isNew || !stopLimits.isEmpty { reconcileShards() }
-        let messages = isNew || reportDeadline <= now ? messagesToLeader() : []
-        reconcileRouters()
-        readLogsNow()
-        actions += self.actions
-        self.actions.removeAll(keepingCapacity: true)
+        if hasChanged || shards.stopOrder.hasWaitingShards { shards.startAndStop(into: &actions) }
+        let mayHaveMessages = hasChanged || sender.nextDeadline <= now
+        let messages = mayHaveMessages ? messagesToLeader() : []
+        routers.updateWorkers(of: shards, into: &actions)
+        cannLogs.request(for: shards.machines, leaderView: view.leaderView, into: &actions)
         return messages
     }
 
-    /// The agreed deployment. Nil if there is none, or if this node's file does not allow it. Everything that this node
-    /// starts comes from this value.
-    var deployment: Deployment? { checked?.refusal == nil ? checked?.deployment : nil }
-
-    /// The deployment of a revision. Nil if it is not known, or if this node's file does not allow it.
-    func deployment(ofRevision revision: UInt64) -> Deployment? {
-        guard revision != state.revision else { return deployment }
-        return state.deployment(ofRevision: revision).flatMap {
-            configuration.allowance.refusal(to: $0, on: local) == nil ? $0 : nil
-        }
-    }
-
-    private mutating func checkDeployment() {
-        checked = state.deployment.map {
-            ($0, configuration.allowance.refusal(to: $0, on: local))
-        }
-    }
-
-    private mutating func handle(_ input: NodeInput) {
+    private mutating func handle(_ input: NodeInput, into actions: inout [NodeAction]) {
         switch input {
-        case .tick:
-            let due = shards.keys.filter { shards[$0]?.nextDeadline.map { $0 <= now } == true }
-            for shard in due.sorted() { drive(shard, .tick) }
-        case .shard(let shard, let input): drive(shard, input)
-        case .logFound(let shard, let found): logFound(found, in: shard)
-        case .prepared(let shard, let result): prepared(shard, result)
-        case .routerAnswered(let shard, let answer): routerAnswered(shard, answer)
-        case .dialled(let unreachable): reach.dialled(unreachable: unreachable, at: now)
-        case .inventoried(_, let document?): inventoried(document)
+        case .tick: shards.tick(into: &actions)
+        case .shard(let shard, let input): shards.drive(shard, input, into: &actions)
+        case .logFound(let shard, let found): shards.logFound(found, in: shard)
+        case .prepared(let shard, let result): shards.prepared(shard, result, into: &actions)
+        case .inherited(let shard, let cluster): shards.inherited(shard, from: cluster)
+        case .routerAnswered(let shard, let answer): routers.answered(shard, answer, into: &actions)
+        case .dialled(let unreachable): routers.dialled(unreachable: unreachable)
+        case .inventoried(_, let document?): sender.inventoried(document, seeing: view, into: &actions)
         case .measured(let measured): metrics = measured
         case .loadsChanged(let report): loads = report
         case .noted(let notes): agentNotes = Array(notes.prefix(Self.notesLimit))
-        case .inherited(let shard, let cluster): launchers[shard] = cluster
         default: break
         }
     }
 
-    mutating func log(_ level: LogLevel, _ text: String) { actions.append(.log(level, text)) }
+    // MARK: - The report
 
-    /// The maximum number of notes. People read them, and every report contains them.
-    private static let notesLimit = 20
-
-    /// This node was suspended for `pause`. This time does not count for any limit.
-    mutating func slept(for pause: Duration) {
-        for shard in shards.keys { shards[shard]?.slept(for: pause) }
+    private mutating func messagesToLeader() -> [WireMessage] {
+        shards.forgetOutdatedFindings()
+        unwatched.update(shards.machines, seeing: view)
+        let findings = shards.findings.message(from: local)
+        let report = currentReport
+        return sender.messages(findings: findings, report: report, seeing: view)
     }
+
+    /// The current state of the shards on this node.
+    var currentReport: NodeReport {
+        let reports = shards.machines.keys.sorted().compactMap { report(of: $0) }
+        var current = NodeReport(
+            node: local, applied: view.agreed.index, shards: reports, notes: notes, metrics: metrics)
+        current.loads = loads
+        return current
+    }
+
+    private func report(of shard: ShardID) -> ShardReport? {
+        guard var report = shards.report(of: shard) else { return nil }
+        report.workers = routers.running[shard]?.machine.listedURLs
+        return report
+    }
+
+    /// The notes about this node for operators.
+    private var notes: [NodeNote] {
+        var notes = agentNotes
+        notes += unwatched.notes(about: shards.machines, at: now)
+        notes += shards.formerClusterNotes
+        notes += LoggedErrors(view: view).notes(about: shards)
+        if let refusal = shards.deployments.refusal { notes.append(.notAllowed(refusal)) }
+        notes += routers.notes
+        return notes
+    }
+
+    // MARK: - Time
+
+    /// This node was suspended for `pause`. This time does not count for the limits of any `ShardMachine`.
+    mutating func slept(for pause: Duration) { shards.slept(for: pause) }
 
     /// Whether a step would do nothing, provided that only the time and the leader's view may have changed.
     func isIdle(at now: Instant, _ leaderView: LeaderView) -> Bool {
-        nextDeadline.map { $0 > now } != false && stopLimits.isEmpty && basis == Basis(self)
-            && leaderView == view.leaderView
+        if let due = nextDeadline, due <= now { return false }
+        if shards.stopOrder.hasWaitingShards { return false }
+        return basis == Basis(self) && leaderView == view.leaderView
     }
 
     /// When the next step is due even if nothing happens.
-    var nextDeadline: Instant? {
-        var next: Instant? = reportDeadline
-        for router in routers.values { next = earlier(next, router.machine.nextDeadline) }
-        for shard in shards.values { next = earlier(next, shard.nextDeadline) }
-        for limit in stopLimits.values where limit > now { next = earlier(next, limit) }
-        return next
-    }
+    var nextDeadline: Instant? { earlier(sender.nextDeadline, earlier(routers.nextDeadline, shards.nextDeadline)) }
 
     /// Everything that the shards and the messages to the leader depend on, except the time. Most steps change none of
     /// it.
@@ -159,12 +153,12 @@ struct Worker: NodePart, Sendable {
             isRemoved = view.nodes.isRemoved
             fences = view.nodes.roster.fences
             leader = view.leader
-            shards = worker.shards
-            findings = worker.logFindings
+            shards = worker.shards.machines
+            findings = worker.shards.findings.byShard
             notes = worker.agentNotes
-            routerNotes = worker.routers.mapValues(\.notes)
-            routerWorkers = worker.routers.mapValues(\.machine.listedURLs)
-            inventory = worker.inventory
+            routerNotes = worker.routers.running.mapValues(\.notes)
+            routerWorkers = worker.routers.running.mapValues(\.machine.listedURLs)
+            inventory = worker.sender.inventory
         }
     }
 }

@@ -140,7 +140,7 @@ private func second(_ number: Int64) -> WallTime { WallTime(millisecondsSinceEpo
         var worker = Worker(log.view)
         var actions: [NodeAction] = []
         _ = worker.step(.tick, seeing: log.view, into: &actions)
-        return worker.weightWarming
+        return WeightWarming(beside: worker.shards)
     }
 
     @Test mutating func `only a spare warms the weights, and it pauses while a group loads`() throws {

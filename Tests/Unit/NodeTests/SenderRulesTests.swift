@@ -207,7 +207,8 @@ import WireProtocol
         }
         #expect(!actions.contains { if case .launch = $0 { true } else { false } })
         #expect(worker.currentReport[shard]?.reason?.text.contains("does not allow `sh -c id`") == true)
-        #expect(worker.hostPlan().shards.isEmpty && worker.deployment == nil)
-        #expect(worker.hostPlan().allowanceRefusal != nil)
+        let hostPlan = AgreedHostPlanner(shards: worker.shards).plan()
+        #expect(hostPlan.shards.isEmpty && worker.deployment == nil)
+        #expect(hostPlan.allowanceRefusal != nil)
     }
 }
