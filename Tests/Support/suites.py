@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 """Runs the built Swift tests in several processes at once, and prints the time of each suite.
 
-    Tests/Support/suites.py DIRECTORY [PATTERN]
+    Tests/Support/suites.py DIRECTORY [PATTERN] [--half computing|waiting]
 
 DIRECTORY has the built tests. PATTERN is a regular expression that selects tests by their full names.
 The output of a suite is shown only if the suite fails. No suite is repeated.
 """
 
+import argparse
 import os
 import queue
 import re
@@ -75,10 +76,13 @@ def run(program, suite, pattern, lane):
     return status == 0
 
 
-def main(directory, pattern="." if IS_NIGHT else f"^(?!.*(?:{NIGHTLY}))"):
+def main(directory, pattern, half):
     program = [f"{directory}/glm-agentPackageTests.xctest", "--testing-library", "swift-testing"]
     listed = subprocess.run([*program, "--list-tests"], capture_output=True, text=True, check=True).stdout
     tests = [suite_of(test) for test in listed.splitlines() if re.search(pattern, test)]
+    if half:
+        wants_computing = half == "computing"
+        tests = [suite for suite in tests if (kind_of(suite) == "computing") == wants_computing]
     if not tests:
         sys.exit(f"no test matches {pattern}")
     waiting = {kind: queue.SimpleQueue() for kind in LANES}
@@ -98,4 +102,8 @@ def main(directory, pattern="." if IS_NIGHT else f"^(?!.*(?:{NIGHTLY}))"):
 
 
 if __name__ == "__main__":
-    sys.exit(main(*sys.argv[1:]) if 2 <= len(sys.argv) <= 3 else __doc__)
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("directory")
+    parser.add_argument("pattern", nargs="?", default="." if IS_NIGHT else f"^(?!.*(?:{NIGHTLY}))")
+    parser.add_argument("--half", choices=["computing", "waiting"], help="the suites that only compute, or all others")
+    sys.exit(main(**vars(parser.parse_args())))

@@ -26,8 +26,8 @@ from faults import FAULTS, AgentEnded, Refused
 from history import Round
 from lab import LabError, isolate
 from machines import FAKETIME, Engine, Machines
+from observer import Watch
 from summary import summary
-from watch import Watch
 
 FORMATION_SECONDS = 60
 RECOVERY_SECONDS = 120
@@ -232,7 +232,7 @@ class Test(Watch):
         if not self.kinds:
             raise LabError("no fault is left to draw from; look at --only, --without and --nodes")
         deck, number, problem = [], 0, None
-        while time.monotonic() < end and not problem:
+        while time.monotonic() < end and number != self.options.rounds and not problem:
             # Every kind of fault occurs once before any kind is repeated.
             deck = deck or self.random.sample(self.kinds, len(self.kinds))
             number += 1
@@ -246,6 +246,7 @@ def arguments():
     parser.add_argument("--profile", default="glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms")
     parser.add_argument("--nodes", type=int, default=5, help="one more than the profile's is a spare")
     parser.add_argument("--minutes", type=float, default=10)
+    parser.add_argument("--rounds", type=int, help="end after so many rounds, even if minutes are left")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--pairs", type=float, default=0.3, help="how often two faults come at once")
     parser.add_argument("--only", metavar="TEXT", help="only faults whose name has this")

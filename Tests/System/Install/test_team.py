@@ -65,6 +65,17 @@ class Team(Cluster):
                 os.killpg(command.pid, signal.SIGKILL)
 
 
+class Short(Team):
+    count = 2
+
+    def test_two_nodes_are_installed_serve_and_keep_no_trace(self):
+        self.init_pair("node-1", "node-2")
+        self.apply()
+        self.glm("wait", "ready")
+        self.glm("uninstall", "-y")
+        self.assertEqual(self.everywhere(TRACES), [""] * 2)
+
+
 class TwoOperators(Team):
     def test_one_change_at_a_time_and_a_yes_only_for_what_was_shown(self):
         self.init("--endpoint", "198.18.0.100")
