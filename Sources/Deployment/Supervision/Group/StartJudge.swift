@@ -28,6 +28,7 @@ struct StartJudge: Hashable, Sendable {
 
     mutating func slept(for pause: Duration) {
         progressedAt = progressedAt.map { $0 + pause }
+        obstructedSince = obstructedSince.map { $0 + pause }
     }
 
     /// - Returns: when a rank last made progress.
