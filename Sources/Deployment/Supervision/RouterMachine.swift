@@ -183,7 +183,7 @@ public struct RouterMachine: Hashable, Sendable {
     }
 
     private mutating func call(_ call: RouterCall) -> RouterCall {
-        invariant(!isCalling, "router_call_is_still_open")
+        invariant(!isCalling, "the last call to the router is still open")
         isCalling = true
         nextDeadline = nil
         return call

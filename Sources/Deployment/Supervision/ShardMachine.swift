@@ -204,7 +204,7 @@ public struct ShardMachine: Hashable, Sendable {
     private mutating func gone(
         _ state: ShardState, _ reason: ShardReason?, at endedAt: EndTime?, logTail: [String] = []
     ) {
-        invariant(state.isOver, "state_is_not_final")
+        invariant(state.isOver, "a shard that is gone needs a final state")
         guard !isGone else { return }
         report.state = state
         report.endedAt = endedAt

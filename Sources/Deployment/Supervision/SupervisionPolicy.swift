@@ -1,4 +1,4 @@
-// The time limits of supervision. Loading takes half an hour or more. So only two events end a generation quickly: a
+// The time limits of supervision. Loading takes six minutes or more. So only two events end a generation quickly: a
 // process that ended, and an engine that served and no longer answers.
 
 /// The limits of supervision: those that an operator sets, and fixed ones.

@@ -20,6 +20,7 @@ public struct Timing: Hashable, Sendable {
     public var unresponsiveAfter: Duration = .seconds(60)
     /// How long dies and ports may prevent a launch before the group tries other nodes. A driver needs some seconds to
     /// free memory.
+    /// It also limits the wait of a rollout for a router.
     public var obstacleLimit: Duration = .seconds(300)
     /// The delay before a launch after one failure, and the longest such delay.
     public var backoffInitial: Duration = .seconds(5)
@@ -30,6 +31,7 @@ public struct Timing: Hashable, Sendable {
     public var planGrace: Duration = .seconds(30)
     /// How long a node that was lost must be back before it gets a rank that the service can do without. A group must
     /// serve as long after a failure before a rollout goes on.
+    /// It is also the shortest wait before an idle fallback ends.
     public var returnHold: Duration = .seconds(60)
     /// How often to send a test request along each route. Nil turns this off.
     public var canaryInterval: Duration? = .seconds(10)

@@ -1,5 +1,5 @@
-// The condition of each group, for people and for the routers: the judgement of its current instance, or else what its
-// launch waits for.
+// The condition of each group, for people and for the routers: the groupDecision of its current instance, or else what
+// its launch waits for.
 
 import Base
 import ClusterState
@@ -14,7 +14,7 @@ struct Conditions: Sendable {
     /// Why instances that must be replaced keep running, according to the last decision that tells it.
     private var held: [GroupName: GroupWait] = [:]
     /// Since when the launch gate keeps a group from starting.
-    private var obstructedSince: [GroupName: Instant] = [:]
+    private var gateBlockedSince: [GroupName: Instant] = [:]
 
     subscript(group: GroupName) -> GroupSummary? { current[group] }
 
@@ -36,7 +36,7 @@ struct Conditions: Sendable {
         let previous = self
         current = [:]
         retired = []
-        obstructedSince = [:]
+        gateBlockedSince = [:]
         held = decision.held ?? held
         addInstances(cluster, decision, observer, gates)
         addWaitingGroups(cluster, decision, gates, previous: previous, steps: &steps)
@@ -46,10 +46,10 @@ struct Conditions: Sendable {
         _ cluster: ClusterKnowledge, _ decision: Decision, _ observer: Observer, _ gates: GateRunner
     ) {
         for instance in cluster.state.instances {
-            guard let judgement = observer.judgements[instance.id] else { continue }
-            var summary = summary(of: instance, judgement, gates, cluster)
+            guard let groupDecision = observer.groupDecisions[instance.id] else { continue }
+            var summary = summary(of: instance, groupDecision, gates, cluster)
             summary.tests = observer.tests[instance.id]
-            if case .nodeAbsent = judgement.reason {
+            if case .nodeAbsent = groupDecision.reason {
                 summary.then = decision.takeovers[instance.name]
             }
             if instance.isRetired {
@@ -75,8 +75,8 @@ struct Conditions: Sendable {
             summary.generation = state.record(of: name).generation
             let isTakingOver = GateRules(cluster: cluster).isTakingOver(gates[name])
             if case .waits(let obstacle, _) = wait.reason, obstacle.isOfGate, !isTakingOver {
-                let since = previous.obstructedSince[name] ?? cluster.now
-                obstructedSince[name] = since
+                let since = previous.gateBlockedSince[name] ?? cluster.now
+                gateBlockedSince[name] = since
                 if cluster.now - since >= limit {
                     summary.reason = .obstructed(obstacle, longerThan: limit)
                     summary.needsOperator = true
@@ -91,12 +91,12 @@ struct Conditions: Sendable {
     }
 
     private func summary(
-        of instance: Instance, _ judgement: GroupDecision, _ gates: GateRunner, _ cluster: ClusterKnowledge
+        of instance: Instance, _ groupDecision: GroupDecision, _ gates: GateRunner, _ cluster: ClusterKnowledge
     ) -> GroupSummary {
-        var condition = judgement.condition
-        var reason = judgement.reason
+        var condition = groupDecision.condition
+        var reason = groupDecision.reason
         // During a pause, a failed generation is not stopped.
-        if judgement.end != nil, cluster.state.pause != nil { condition = .down }
+        if groupDecision.end != nil, cluster.state.pause != nil { condition = .down }
         if case .ejected(let finding) = instance.stage, [.ready, .degraded].contains(condition) {
             let newest = if case .failsTests(let new, _) = reason { new } else { finding }
             condition = .degraded
@@ -107,8 +107,8 @@ struct Conditions: Sendable {
         var summary = GroupSummary(
             group: instance.name, condition: condition, reason: reason,
             gate: instance.isCurrent ? gates[instance.name]?.findings ?? [] : [],
-            answers: instance.isEjected ? .no : judgement.answers(of: instance))
-        summary.until = judgement.until.map { cluster.wall.second(of: $0, at: cluster.now) }
+            answers: instance.isEjected ? .no : groupDecision.answers(of: instance))
+        summary.until = groupDecision.until.map { cluster.wall.second(of: $0, at: cluster.now) }
         summary.generation = instance.generation
         return summary
     }

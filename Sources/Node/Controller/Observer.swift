@@ -12,8 +12,8 @@ import WireProtocol
 /// What a leader remembers about the instances and the groups that it watches.
 struct Observer: Sendable {
     private(set) var machines: [InstanceID: GroupMachine] = [:]
-    /// The last judgement of each running instance.
-    private(set) var judgements: [InstanceID: GroupDecision] = [:]
+    /// The last groupDecision of each running instance.
+    private(set) var groupDecisions: [InstanceID: GroupDecision] = [:]
     private var verdicts: [InstanceID: HealthVerdict] = [:]
     /// What the tests say about each running engine.
     private(set) var tests: [InstanceID: TestReport] = [:]
@@ -107,7 +107,7 @@ struct Observer: Sendable {
     ) {
         let known = machines
         machines = [:]
-        judgements = [:]
+        groupDecisions = [:]
         verdicts = [:]
         tests = [:]
         for instance in reader.state.instances where instance.isRunning {
@@ -118,14 +118,14 @@ struct Observer: Sendable {
             var view = reader.view(of: instance)
             view.health = canary.analysis[instance.shard(.master)]
             view.isPartnerSilent = reader.state.isPartnerSilent(of: instance, absences)
-            let judgement = machine.decide(view, at: reader.now)
+            let groupDecision = machine.decide(view, at: reader.now)
             machines[instance.id] = machine
-            judgements[instance.id] = judgement
-            verdicts[instance.id] = judgement.verdict(on: view, at: reader.now)
+            groupDecisions[instance.id] = groupDecision
+            verdicts[instance.id] = groupDecision.verdict(on: view, at: reader.now)
             if instance.role.isEngine, reader.timing.canaryInterval != nil {
                 tests[instance.id] = canary.analysis.report(of: instance.shard(.master), hasPassed: instance.hasPassed)
             }
-            if judgement.probesMaster {
+            if groupDecision.probesMaster {
                 let kind: ProbeKind = tests[instance.id]?.overrulesProbe == true ? .ping : .liveness
                 steps.act(.probeMaster(instance.id, ProbeTarget(kind, of: instance.assignment)))
             }

@@ -29,6 +29,7 @@ struct OrderQueue: Sendable {
     mutating func commitNext(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
         invariant(!waiting.isEmpty, "the leader carries out an order, but none waits")
         let (order, asker, requester) = waiting.removeFirst()
+        // `apply` never refuses a start of the whole deployment.
         if case .start(nil) = order { startOrderedAt = cluster.now }
         var next = cluster.state
         // `stop` also ends the orphans of its groups, so they are recorded first. A nil `group` means all groups.

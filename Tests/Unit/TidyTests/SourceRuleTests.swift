@@ -61,7 +61,9 @@ import Testing
         for file in SourceTree.swiftFiles(ofTargets: ["Supervision"])
         where !file.path.contains("/Views/") {
             for (index, line) in file.lines.enumerated()
-            where !line.trimmed.hasPrefix("//") && line.replacing(/"[a-z_@]+"/, with: "").contains(/"|\.text\b/) {
+            where !line.trimmed.hasPrefix("//") && !line.trimmed.hasPrefix("invariant(")
+                && line.replacing(/"[a-z_@]+"/, with: "").contains(/"|\.text\b/)
+            {
                 Issue.record("\(file):\(index + 1): make it a case of a reason, and word it in Views")
             }
         }

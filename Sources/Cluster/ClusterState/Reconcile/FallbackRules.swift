@@ -120,7 +120,7 @@ struct FallbackRules: Rules {
         }
     }
 
-    /// Whether the wanted deployment lacked nodes when this fallback began, and no return has failed.
+    /// Whether the wanted deployment began to fit only after this fallback had begun, and no return has failed.
     private var areNodesBack: Bool {
         guard let since = state.fallback.fitsSince, let begin = state.revisions.last?.time else {
             return false

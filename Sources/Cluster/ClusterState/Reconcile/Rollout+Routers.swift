@@ -6,7 +6,7 @@ import Profiles
 import Supervision
 
 extension Rollout {
-    /// Whether an instance answers, and all routers send requests to it.
+    /// Whether an instance answers, and the rollout waits for no router to list it.
     func isInUse(_ instance: Instance) -> Bool {
         instance.takesTraffic && seen[instance].verdict.answers == .yes && awaitedRouter(of: instance) == nil
     }

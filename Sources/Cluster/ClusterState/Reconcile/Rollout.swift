@@ -166,7 +166,7 @@ struct Rollout: Rules {
         awaitedRouter(of: old) == nil && !hasFormerRouter(old)
     }
 
-    /// A retired instance is withdrawn when its successor serves, and reinstated if no successor will.
+    /// Withdraws or reinstates the retired instances: see `reasonToWithdraw` and `reasonToReinstate`.
     private func handOver(_ next: inout ReplicatedState) {
         for old in state.retired {
             if !old.isRunning, seen[old].isGone { next.forget(old) }

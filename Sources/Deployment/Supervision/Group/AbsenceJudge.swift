@@ -1,7 +1,7 @@
 // Decides what to do if a node of a running group is unreachable. Mostly only its agent is down, for example during an
-// upgrade, and the engine continues to run. An unnecessary restart costs half an hour of loading, but a late restart
-// costs only a minute. So the waiting time depends on what is known: whether the engine answers, whether it has ever
-// served, and whether the node's host reports that only the agent is gone.
+// upgrade, and the engine continues to run. An unnecessary restart costs a whole load, but a late restart costs only a
+// minute. So the waiting time depends on what is known: whether the engine answers, whether it has ever served, and
+// whether the node's host reports that only the agent is gone.
 
 import Base
 
@@ -51,7 +51,7 @@ struct AbsenceJudge: Hashable, Sendable {
     }
 
     private mutating func noteAbsence(_ round: GroupRound) {
-        invariant(!round.absent.isEmpty, "no_node_is_absent")
+        invariant(!round.absent.isEmpty, "no node is absent")
         hostSilentSince.track(round.view.hasServed && !round.silent.isEmpty, at: round.now)
     }
 

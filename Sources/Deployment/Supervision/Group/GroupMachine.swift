@@ -1,7 +1,7 @@
 // Judges one running generation: it loads, it serves, or it has failed. All ranks start and end together. If one rank
 // is lost, the generation ends on every node, and the next one starts on all of them. A lost node alone does not end a
-// generation at once. While the engine still answers, only the agent is gone, and an unnecessary restart would cost
-// half an hour.
+// generation at once. While the engine still answers, only the agent is gone, and an unnecessary restart would cost a
+// whole load.
 
 public import Base
 import Diagnosis
@@ -30,7 +30,8 @@ public struct GroupMachine: Hashable, Sendable {
         self.policy = policy
     }
 
-    /// The leader's node was suspended for `pause`. This time does not count for any limit.
+    /// The leader's node was suspended for `pause`. This time does not count for the limits on starts, absence and
+    /// silence.
     public mutating func slept(for pause: Duration) {
         start.slept(for: pause)
         absence.slept(for: pause)
@@ -61,7 +62,7 @@ public struct GroupMachine: Hashable, Sendable {
     /// order than their ends.
     private mutating func decideFailed(_ round: inout GroupRound) -> GroupDecision {
         let failed = round.view.ranks.filter(\.hasFailed)
-        invariant(!failed.isEmpty, "no_rank_has_failed")
+        invariant(!failed.isEmpty, "no rank has failed")
         let since = firstFailureSeen ?? round.now
         firstFailureSeen = since
         let mayHearMore = failed.count + round.absent.count < round.view.ranks.count

@@ -106,7 +106,7 @@ struct RouteTest: Hashable, Sendable {
 
     /// Begins a request. It goes to the rank that fails, or else to the next one with room.
     mutating func begin(_ route: CanaryRoute, _ sides: [Subject], question: Int, at now: Instant) -> CanaryCall {
-        invariant(request == nil, "test_request_is_still_open")
+        invariant(request == nil, "the last test request is still open")
         let ranks = sides.last?.progress.signs?.ranks ?? []
         let slots = max(1, sides.map { $0.progress.signs?.ranks.count ?? 1 }.max() ?? 1)
         func rank(_ slot: Int) -> EngineSigns.Rank? {

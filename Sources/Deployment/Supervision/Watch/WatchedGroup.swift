@@ -4,7 +4,7 @@ public import Base
 public import Profiles
 
 public struct WatchedGroup: Sendable {
-    private typealias Judgement = (result: WatchResult, reason: WatchReason?)
+    private typealias ResultAndReason = (result: WatchResult, reason: WatchReason?)
 
     /// DP ranks without room get no test. The first round gives them up after so many further tests.
     private static let spareTests = 12
@@ -135,9 +135,9 @@ public struct WatchedGroup: Sendable {
         let decision = machine.decide(view, at: now)
         verdict = decision.verdict(on: view, at: now)
         forecast = restartForecast(view, at: wall)
-        let judgement = resultOfDecision(decision) ?? resultOfTests(canary, analysis) ?? resultOfReadings(settings)
-        result = judgement.result
-        reason = judgement.reason
+        let found = resultOfDecision(decision) ?? resultOfTests(canary, analysis) ?? resultOfReadings(settings)
+        result = found.result
+        reason = found.reason
     }
 
     private func restartForecast(_ view: GroupView, at wall: WallTime) -> RestartForecast? {
@@ -156,7 +156,7 @@ public struct WatchedGroup: Sendable {
     }
 
     /// Nil if the agent would call the group ready.
-    private func resultOfDecision(_ decision: GroupDecision) -> Judgement? {
+    private func resultOfDecision(_ decision: GroupDecision) -> ResultAndReason? {
         if hasServed {
             return decision.condition == .ready ? nil : (.failing, decision.reason.map(WatchReason.group))
         }
@@ -166,7 +166,7 @@ public struct WatchedGroup: Sendable {
     }
 
     /// Nil if the group gets no tests.
-    private func resultOfTests(_ canary: Canary, _ analysis: CanaryAnalysis) -> Judgement? {
+    private func resultOfTests(_ canary: Canary, _ analysis: CanaryAnalysis) -> ResultAndReason? {
         let tests = canary.tests.filter { $0.key.engines.contains(shard) }.sorted {
             $0.key < $1.key
         }
@@ -198,7 +198,7 @@ public struct WatchedGroup: Sendable {
         return (.pending, .tests(report))
     }
 
-    private func resultOfReadings(_ settings: ServiceWatch.Settings) -> Judgement {
+    private func resultOfReadings(_ settings: ServiceWatch.Settings) -> ResultAndReason {
         if isRouter { return (hasProbeResult ? .untested : .pending, nil) }
         let progress = readings.progress
         if progress.isStill, !progress.isBlind {

@@ -1,11 +1,11 @@
 // The stable view: if a node is unreachable, its generation ends only if the engine is gone too. A wrong restart costs
-// half an hour.
+// a whole load.
 
 import Base
 import Supervision
 import Testing
 
-@Suite struct GroupGateTests {
+@Suite struct AbsentNodeTests {
     private let stableView = GroupDriver.policy.stableView
 
     @Test func `an unreachable node ends no generation while rank 0 reports a working engine`() {
