@@ -16,7 +16,8 @@ extension AgentConfiguration {
             FileSetting("notify", checksum(of: hooks)),
             FileSetting("access.tokens", checksum(of: tokens.sorted())),
             FileSetting("firewall", firewall.rawValue),
-            FileSetting("the file", checksum(of: sharedLines)),
+            // 2.0.0 publishes another checksum as "the file". Only settings of the same name are compared.
+            FileSetting("the rest of the file", checksum(of: sharedLines)),
             FileSetting("the API key", checksum(of: [try? profile.clientKey()].compactMap { $0 })),
         ]
     }
