@@ -55,7 +55,9 @@ extension Instance: CBORRecord {
             retirement: fields.next(), workers: fields.next(), sglang: fields.next(),
             launchedAt: fields.next(), servesSince: fields.next(), storeGeneration: fields.next(),
             pairing: fields.next(), ejections: fields.next())
-        if !fields.isAtEnd { hasPassed = try fields.next() }
+        // A leader of 2.0.0 records no first answer. It counts an engine as ready while that gets requests.
+        let isServingEngine = role.isEngine && takesTraffic
+        hasPassed = try fields.isAtEnd ? isServingEngine : fields.next()
     }
 }
 
