@@ -277,6 +277,7 @@ extension Agent: ControlSource {
     public var distrust: [String] { (peers.transport?.distrust ?? []).map(\.printable) }
     public var state: ReplicatedState { driver.machine.state }
     public var httpPort: UInt16? { configuration.httpListen?.port }
+    public var leaderKnowsPause: Bool { driver.machine.leaderKnowsPause }
     public var planNotes: [String] { driver.machine.planNotes }
     public var planExplanation: PlanExplanation? { driver.machine.planExplanation }
     public var webhooks: [WebhookStatus] { notifier?.statuses ?? [] }

@@ -100,14 +100,19 @@ extension ShardLogFindings: CBORRecord {
 
 extension LeaderView: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(groups, reports, voters, settings, digest, lossCosts, withheld)
+        if knowsPause {
+            output.record(groups, reports, voters, settings, digest, lossCosts, withheld)
+        } else {
+            output.record(groups, reports, voters, settings, digest, lossCosts)
+        }
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(groups: fields.next(), reports: fields.next(), voters: fields.next(), settings: fields.next())
         digest = try fields.next()
         lossCosts = try fields.next()
-        if !fields.isAtEnd { withheld = try fields.nextShortened() }
+        knowsPause = !fields.isAtEnd
+        if knowsPause { withheld = try fields.nextShortened() }
     }
 }
 

@@ -167,6 +167,8 @@ public struct LeaderView: Hashable, Sendable {
     public var lossCosts: [LossCost] = []
     /// During a pause: the next step that the leader would take without it.
     public var withheld: [ClusterEvent] = []
+    /// False for a leader of 2.0.0, which sends no `withheld`. It drops the order, and ignores an agreed pause.
+    public var knowsPause = true
 
     public init(groups: [GroupSummary], reports: [NodeReport], voters: Int, settings: [FileSetting] = []) {
         self.groups = groups

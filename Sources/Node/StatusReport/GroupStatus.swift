@@ -89,7 +89,7 @@ extension StatusReport {
     }
 
     private func nextStep(of record: GroupRecord) -> String? {
-        guard state.pause == nil else { return nil }
+        guard !isPaused else { return nil }
         switch summary(of: record)?.reason {
         case .waits(let wait, _), .heldBack(let wait):
             return wait.deadline(timing, load: state.expectedLoad(of: record.name)).text

@@ -43,7 +43,7 @@ extension StatusNote {
         // `why` has its own problem for a refused node. It is no error if an operator has revoked the node.
         case .connection(.distrust): .warning
         case .mixedMemFabric, .blockedRouter, .connection: .error
-        case .undone, .fallback, .paused, .transferMismatch, .differingFiles, .unasked,
+        case .undone, .fallback, .paused, .ignoredPause, .transferMismatch, .differingFiles, .unasked,
             .onProbation,
             .cannotHoldAddress, .clock:
             .warning

@@ -100,8 +100,12 @@ extension StatusReport {
 
     // MARK: - A pause and a fallback
 
+    /// Whether a pause is agreed, and the leader obeys it.
+    var isPaused: Bool { state.pause != nil && leaderView.knowsPause }
+
     var pause: ClusterStatus.Pause? {
-        state.pause.map {
+        guard isPaused else { return nil }
+        return state.pause.map {
             ClusterStatus.Pause(
                 since: $0.since, until: $0.until, by: $0.askedBy?.name,
                 wouldDo: leaderView.withheld.map(Self.withheldText))
@@ -110,7 +114,7 @@ extension StatusReport {
 
     var fallbackStatus: ClusterStatus.Fallback? {
         guard state.isFallback, let wanted = state.wantedRevision else { return nil }
-        let times = state.pause == nil ? state.returnTimes : nil
+        let times = isPaused ? nil : state.returnTimes
         return ClusterStatus.Fallback(
             wantedRevision: wanted.number, wantedProfile: wanted.deployment.profile.name,
             earliestReturn: times?.earliest, latestReturn: times?.latest,

@@ -78,7 +78,7 @@ extension StatusReport {
         guard let fallback = fallbackStatus, state.maintenance?.renewedAt == nil else {
             return .waits(.change)
         }
-        if fallback.isManual || state.pause != nil { return .waits(.operator) }
+        if fallback.isManual || isPaused { return .waits(.operator) }
         guard let latest = fallback.latestReturn else { return .waits(.nodes) }
         let load = state.groups.compactMap(\.lastLoad).max() ?? .zero
         return .at(latest + load * 2)
@@ -103,11 +103,11 @@ extension StatusReport {
         guard let planned = state.plan?.group(record.name) else {
             return .waits(state.borrower(from: record.name) == nil ? .nodes : .change)
         }
-        if state.pause != nil, planned.nodes.contains(where: { absentSince($0) != nil }) {
+        if isPaused, planned.nodes.contains(where: { absentSince($0) != nil }) {
             return .waits(.operator)
         }
         if let current = state.current(of: record.name) {
-            if state.pause != nil, current.hasServed || summary?.condition == .stopping {
+            if isPaused, current.hasServed || summary?.condition == .stopping {
                 return .waits(.operator)
             }
             // The generation ends at `until` if its node or its progress does not return.

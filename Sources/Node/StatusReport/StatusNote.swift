@@ -19,6 +19,8 @@ enum StatusNote: Hashable {
     /// A fallback runs in place of the wanted revision.
     case fallback(profile: String, ClusterStatus.Fallback)
     case paused(ClusterStatus.Pause)
+    /// A pause is agreed, and an agent of 2.0.0 leads.
+    case ignoredPause
 
     case transferMismatch(TransferMismatch)
     /// Only the first groups have a MemFabric that shares a store.
@@ -46,7 +48,7 @@ extension StatusReport {
         let unasked = state.unasked.filter { absentSince($0) != nil }
         let single: [StatusNote?] = [
             state.deployment == nil ? .unagreed(profile: configuration.deployment.profile.name, on: local) : nil,
-            pause.map { .paused($0) }, fallback, undone.map { .undone($0) },
+            pauseNote, fallback, undone.map { .undone($0) },
             rollout.map { .rollout($0) }, differingFiles,
             unasked.isEmpty ? nil : .unasked(unasked),
             consensus.onProbation.isEmpty ? nil : .onProbation(consensus.onProbation),
@@ -55,6 +57,11 @@ extension StatusReport {
         return single.compactMap { $0 } + transferNotes + nodeNotes
             + gateNotes
             + routerNotes + addressNotes + clockNotes + connectionProblems.map { .connection($0) }
+    }
+
+    private var pauseNote: StatusNote? {
+        if let pause { return .paused(pause) }
+        return state.pause == nil ? nil : .ignoredPause
     }
 
     private var fallback: StatusNote? {

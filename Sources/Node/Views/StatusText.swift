@@ -82,6 +82,8 @@ extension StatusNote {
                 + "the usable nodes. "
                 + fallback.returnText
         case .paused(let pause): pause.text
+        case .ignoredPause:
+            "the pause has no effect, because the leader has version 2.0.0: run `glm-agent upgrade` for all nodes"
         case .transferMismatch(let mismatch): "\(mismatch.evidence): \(mismatch.remedy)"
         case .mixedMemFabric(let sharing, let others):
             "the MemFabric of \(sharing.map(\.name).joined(separator: ", ")) shares a transfer store, and that of "

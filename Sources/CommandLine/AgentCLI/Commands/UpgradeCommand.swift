@@ -40,6 +40,7 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
         return .success
     }
     try update.tryAndShow()
+    if update.newVersions.contains("glm-agent 2.0.0") { try nodes.requireNoPause() }
     if invocation.arguments.has(.preview) { return .success }
     guard try invocation.confirms("this changes \(counted(changes.count, "node"))") else {
         return .failure
@@ -55,6 +56,16 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
 }
 
 extension [RemoteNode] {
+    /// A leader of 2.0.0 would make the repairs that the pause holds back.
+    fileprivate func requireNoPause() throws {
+        for node in self {
+            guard try node.status()?.pause != nil else { continue }
+            throw CommandFailure(
+                "the repairs are paused, and version 2.0.0 knows no pause",
+                whatToDo: "Nothing was changed. Run `glm-agent resume` first.")
+        }
+    }
+
     func requireProgram() throws {
         guard let node = first(where: { $0[.program].isEmpty }) else { return }
         throw CommandFailure("\(node.name) has no glm-agent", whatToDo: "Run `glm-agent apply` first.")

@@ -16,6 +16,9 @@ final class FleetUpdate {
     /// The nodes that have changed, each with the call that takes it back.
     private var rollbackCalls: [(host: RemoteNode, call: [String])] = []
 
+    /// What `glm-agent version` will print on the nodes that change. `tryAndShow` finds it out.
+    private(set) var newVersions: [Substring] = []
+
     private var console: Console { invocation.console }
     private var stage: String { invocation.lock.stage }
 
@@ -44,6 +47,7 @@ final class FleetUpdate {
             }
             return try host.start(script: script)
         }.values(whatToDo: "Nothing was changed.")
+        newVersions = reports.compactMap { $0.split(separator: "\n").first }
         let steps = zip(targets, reports).map { target, report in
             let lines = report.split(separator: "\n")
             return (

@@ -96,9 +96,11 @@ struct RemoteNode {
         }
 
         struct Rollout: Decodable {}
+        struct Pause: Decodable {}
 
         let groups: [Group]
         let rollout: Rollout?
+        let pause: Pause?
     }
 
     /// Nil if the agent does not answer.

@@ -62,6 +62,7 @@ final class ControlBench {
 final class RememberingAgent: ControlSource {
     var state = ReplicatedState()
     let distrust: [String] = []
+    var leaderKnowsPause = true
     var planNotes: [String] = []
     func starts(of group: GroupName) -> StartComparison { StartComparison() }
     var planExplanation: PlanExplanation?

@@ -2,6 +2,7 @@
 
 import Base
 import CBOR
+import ClusterState
 import Testing
 import WireProtocol
 
@@ -23,6 +24,22 @@ import WireProtocol
         for (vector, bytes) in try messages(of: "1.0.0") {
             #expect(throws: (any Error).self, "\(vector.name)") { try WireMessage(frame: bytes) }
         }
+    }
+
+    @Test func `an engine in a row without a first answer has passed only if it gets requests`() throws {
+        let instances = try Sample.instances.map { try Instance(decoding: withoutLastElement($0.encoded)) }
+        #expect(instances.filter(\.hasPassed).map(\.stage) == [.serving])
+    }
+
+    @Test func `the view of a leader shows whether it knows a pause`() throws {
+        let bytes = LeaderView(groups: [], reports: [], voters: 3).encoded
+        #expect(try LeaderView(decoding: bytes).knowsPause)
+        #expect(try !LeaderView(decoding: withoutLastElement(bytes)).knowsPause)
+    }
+
+    private func withoutLastElement(_ record: [UInt8]) throws -> [UInt8] {
+        let elements = try [CBORValue](decoding: record)
+        return CBORValue.array(Array(elements.dropLast())).encoded
     }
 
     private func messages(of release: String) throws -> [(VectorFile.Vector, [UInt8])] {

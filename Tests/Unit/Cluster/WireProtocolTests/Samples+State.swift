@@ -236,7 +236,7 @@ extension Sample {
 
     private static let ejection = CanaryFinding(route: [decode.name], rank: 1, .timeout, .frozen, since: time)
 
-    private static var instances: [Instance] {
+    static var instances: [Instance] {
         let stages: [Stage] = [
             .ended(failure.reason), .draining(.restarted), .withdrawn, .serving, .testing,
             .loading(needsTest: true), .ejected(ejection),
