@@ -23,11 +23,12 @@ def main(**options):
 
 
 class SystemdNode(contextlib.ExitStack):
-    def __init__(self, network, number, directory):
+    def __init__(self, network, number, directory, shared=()):
         super().__init__()
         self.name, self.address = f"node-{number}", network.address(number)
         command = network.inside(number, "unshare", "--mount", "--pid", "--cgroup", "--uts", "--ipc", "--kill-child",
-                                 pathlib.Path(__file__).with_name("boot"), directory, self.address, os.environ["SSHD"])
+                                 pathlib.Path(__file__).with_name("boot"), directory, self.address, os.environ["SSHD"],
+                                 *shared)
         self.process = self.enter_context(subprocess.Popen(command, preexec_fn=new_cgroups(self)))
         self.callback(self.process.kill)
 
@@ -54,6 +55,7 @@ class NodesTest(unittest.TestCase):
 
     count = 4
     on_loopback = True  # Otherwise each node has its own network namespace.
+    shared = ()  # Files and directories of this machine that each node has at the same path.
 
     @classmethod
     def setUpClass(cls):
@@ -63,7 +65,7 @@ class NodesTest(unittest.TestCase):
         for key in ("key", "ssh_host_ed25519_key"):
             run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", cls.directory / key)
         cls.write("known", "* " + (cls.directory / "ssh_host_ed25519_key.pub").read_text())
-        cls.nodes = [cls.enterClassContext(SystemdNode(cls.network, number, cls.directory))
+        cls.nodes = [cls.enterClassContext(SystemdNode(cls.network, number, cls.directory, cls.shared))
                      for number in cls.network.nodes]
         cls.write("ssh", "IdentityFile key\nUserKnownHostsFile known\nHost node-2\nUser deployer\n"
                   + "".join(f"Host {node.name}\nHostName {node.address}\n" for node in cls.nodes))
@@ -77,10 +79,10 @@ class NodesTest(unittest.TestCase):
         return name
 
     @classmethod
-    def start(cls, *words, nodes=None, under=(), stdin=subprocess.DEVNULL):
+    def start(cls, *words, nodes=None, under=(), stdin=subprocess.DEVNULL, program=PROGRAM):
         """Starts a command on the operator's machine, in the directory of its files."""
         return subprocess.Popen(
-            [*under, PROGRAM, words[0], *(["--nodes", nodes] if nodes else []), *words[1:]],
+            [*under, program, words[0], *(["--nodes", nodes] if nodes else []), *words[1:]],
             env=os.environ | {"GLM_AGENT_SSH": "ssh -F ssh"},
             cwd=cls.directory, stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
             start_new_session=True)

@@ -1,0 +1,292 @@
+"""`glm-agent upgrade` from 2.0.0 and back, on a cluster that 2.0.0 has installed. `Tests/run upgrade` runs these tests.
+
+The nodes have a real systemd and sshd. They run 1P1D with two real routers behind a floating address.
+GLM_OLD_AGENT names the program of 2.0.0.
+"""
+
+import concurrent.futures
+import contextlib
+import json
+import os
+import pathlib
+import platform
+import sys
+import tarfile
+import threading
+
+from lab import PROGRAM, ROOT, Client, Cluster, Loopback, ask, chat, wait_for, write
+from lab.engines import Rehearsal
+from lab.layouts import LAYOUTS
+from lab.service import ADDRESS, PORT, PYTHON
+from lab.systemd import NodesTest, main
+
+OLD, NEW = pathlib.Path(os.environ["GLM_OLD_AGENT"]).resolve(), PROGRAM
+URL = f"http://{ADDRESS}:{PORT}"
+SOCKET = "/run/glm-agent/agent.sock"
+TIMING = {"return_hold": "10s", "settle_after": "10s", "backoff_initial": "1s", "canary_interval": "3s"}
+
+
+class OldCluster(NodesTest):
+    """Each class has a cluster of its own, and one test."""
+
+    on_loopback = False
+
+    @classmethod
+    def setUpClass(cls):
+        # This cluster starts no agent. It has the files of the engine, which no upgrade changes.
+        environment = {"GLM_REHEARSAL_TOKEN_SECONDS": 0.1}
+        site = cls.enterClassContext(Cluster(Loopback(1), overrides={"environment": environment}))
+        engine = Rehearsal(load_seconds=2)
+        python = PYTHON.format(site.directory, *engine.install(site))
+        cls.load_log = write(site.directory / "loads", "")
+        # A long stream takes 15 s, and one begins every 5 s. So each restart of an agent meets several.
+        cls.questions = [engine.question(6, 10)] * 4 + [engine.question(6, 150)]
+        cls.shared = [site.directory, ROOT / ".build/venv", PROGRAM]
+        # The nodes have empty home directories, and the Python of the router may be in one.
+        if sys.base_prefix.startswith(("/root/", "/home/")):
+            cls.shared.append(sys.base_prefix)
+        super().setUpClass()
+        for node in cls.nodes:
+            for name in "python", "python3":
+                write(node.path(f"/usr/local/bin/{name}"), python, 0o755)
+        cls.settings = LAYOUTS["1P1D"].published | {
+            "cluster": "test", "nodes": [{"name": node.name, "address": node.address} for node in cls.nodes],
+            "secret_file": "/etc/glm-agent/secret", "model_path": engine.weights, "engine": "sglang",
+            "endpoint": f"{ADDRESS}:{PORT}", "launch_gate": "off", "host_tuning": "off", "timing": TIMING,
+            "overrides": site.settings["overrides"]}
+
+    def setUp(self):
+        self.present = list(self.nodes)
+        self.apply(OLD)
+        self.await_service()
+
+    # Orders and faults
+
+    def apply(self, program, code=0, **settings):
+        lines = [f"{name}: {json.dumps(value)}\n" for name, value in (self.settings | settings).items()]
+        self.write("agent.yaml", "".join(lines))
+        self.glm("apply", "-y", "--timeout", "2m", "agent.yaml", program=program, code=code)
+
+    def overrides(self, **environment):
+        return {"environment": self.settings["overrides"]["environment"] | environment}
+
+    def upgrade(self, program, nodes=None):
+        self.glm("upgrade", "-y", "--timeout", "1m", program=program,
+                 nodes=nodes and ",".join(node.name for node in nodes))
+        for node in nodes or self.nodes:
+            self.assertTrue(node.path(f"/proc/{node.agent()}/exe").read_bytes() == program.read_bytes(), node.name)
+
+    def lead(self, node):
+        if self.status()["leader"] != node.name:
+            order = {"order": "lead", "node": node.name}
+            code, text = ask("http://localhost/v1/members", order, unix_socket=node.path(SOCKET))
+            self.assertEqual(code, 200, text)
+        wait_for(f"{node.name} to lead", lambda: self.status().get("leader") == node.name)
+
+    def lose_last_node(self):
+        self.network.link(self.count, "down")
+        self.present.pop().sh("systemctl stop glm-agent; systemctl kill --signal KILL glm-agent || true")
+        self.await_service(["mixed"])
+
+    def return_last_node(self):
+        self.network.link(self.count, "up")
+        self.nodes[-1].sh("systemctl start glm-agent")
+        self.present = list(self.nodes)
+
+    # Observations
+
+    def status(self, node=None):
+        """Empty while the agent does not answer."""
+        socket = (node or self.nodes[0]).path(SOCKET)
+        code, text = ask("http://localhost/v1/status", unix_socket=socket, timeout=5)
+        return json.loads(text) if code == 200 else {}
+
+    def screens(self):
+        return "\n".join(node.sh("glm-agent status 2>&1", check=False) for node in self.present)
+
+    def loads(self):
+        return set(self.load_log.read_text().splitlines())
+
+    def processes(self):
+        status = self.status()
+        ranks = [rank for group in status["groups"] for rank in group["ranks"]]
+        return [(shard["node"], shard["pid"]) for shard in ranks + status["routers"]]
+
+    def await_service(self, roles=("prefill", "decode")):
+        """Waits until each agent says that these roles serve, and until a client gets the right answer."""
+        def is_ready(status):
+            found = {group["role"] for group in status.get("groups", []) if group["state"] == "ready"}
+            return found - {"store"} == set(roles) and status["serving"] and status["ready"]
+
+        wait_for(f"the roles {roles}", lambda: all(is_ready(self.status(node)) for node in self.present), 180, 1,
+                 details=self.screens)
+        self.assertIsNone(chat(URL, self.questions[0]).error)
+
+    def false_claims(self, is_over):
+        """What the agents say against a cluster that serves, and whose nodes have the same file."""
+        claims = set()
+        while not is_over.wait(1):
+            for status in filter(None, map(self.status, self.present)):
+                texts = [note["text"] for note in status["notes"]
+                         if note["severity"] == "error" or "checksum" in note["text"]]
+                if status["serving"] is False or status.get("unverified"):
+                    texts.append(f"does not serve: {status['reasons']}")
+                claims |= {f"{status['node']}: {text}" for text in texts}
+        return sorted(claims)
+
+    @contextlib.contextmanager
+    def unnoticed(self, roles=("prefill", "decode")):
+        """No engine or router restarts, no request fails, and no agent reports a fault."""
+        before, is_over = (self.loads(), self.processes()), threading.Event()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            claims = pool.submit(self.false_claims, is_over)
+            try:
+                with Client(URL, self.questions, pause=1) as client:
+                    yield
+            finally:
+                is_over.set()
+        self.await_service(roles)
+        print(f"{len(client.errors())} of {len(client.chats)} requests failed", *claims.result(), sep="\n", flush=True)
+        with self.subTest("nobody notices"):
+            self.assertEqual((self.loads(), self.processes()), before)
+            self.assertEqual(client.errors(), [])
+            self.assertGreater(len(client.chats), len(self.questions))
+            self.assertEqual(claims.result(), [])
+
+    def assert_apply_restarts_no_agent(self, program):
+        agents = self.agents()
+        self.apply(program)
+        with self.subTest("the unchanged file"):
+            self.assertEqual(self.agents(), agents)
+
+    def assert_crash_costs_one_load(self, group):
+        before = self.loads()
+        rank = next(found for found in self.status()["groups"] if found["name"] == group)["ranks"][1]
+        next(node for node in self.nodes if node.name == rank["node"]).sh(f"kill -KILL {rank['pid']}")
+        wait_for("a load", lambda: self.loads() - before, details=self.screens)
+        self.await_service()
+        self.assertEqual([line.split()[0] for line in self.loads() - before], [group])
+
+
+class Serving(OldCluster):
+    def test_nobody_notices_the_upgrade_or_the_way_back(self):
+        # The old version leads as long as it can.
+        self.lead(self.nodes[2])
+        with self.unnoticed():
+            for program in NEW, OLD:
+                self.upgrade(program)
+                self.assert_apply_restarts_no_agent(program)
+
+
+class Mixed(OldCluster):
+    def assert_an_old_leader_is_not_said_to_pause(self, new, old):
+        self.assertIn("knows no pause", new.sh("! glm-agent pause 2>&1"))
+        self.lead(new)
+        new.sh("glm-agent pause")
+        self.lead(old)
+        wait_for("the note", lambda: "the pause has no effect" in str(self.status(new)["notes"]), 20)
+        self.assertIsNone(self.status(new).get("pause"))
+        self.lead(new)
+        new.sh("glm-agent resume")
+
+    def test_a_leader_of_each_version_repairs_a_crash(self):
+        new, old = self.nodes[:2]
+        self.lead(old)
+        with self.unnoticed():
+            # Each group has a rank of each version. Rank 0 of prefill is new, and that of decode is old.
+            self.upgrade(NEW, [new, self.nodes[3]])
+        self.assert_an_old_leader_is_not_said_to_pause(new, old)
+        for leader in old, new:
+            self.lead(leader)
+            for group in "decode-0", "prefill-0":
+                self.assert_crash_costs_one_load(group)
+            self.apply(NEW, overrides=self.overrides(GLM_REHEARSAL_LOAD_SECONDS=1 if leader is old else 2))
+            self.await_service()
+            self.assertEqual(self.status()["leader"], leader.name)
+        with self.unnoticed():
+            self.upgrade(NEW)
+
+
+class Fallback(OldCluster):
+    def test_a_fallback_of_the_old_version_serves_during_the_upgrade_and_then_ends_by_itself(self):
+        self.lose_last_node()
+        with self.unnoticed(["mixed"]):
+            self.upgrade(NEW, self.present)
+        self.return_last_node()
+        self.await_service()
+        with self.unnoticed():
+            self.upgrade(NEW)
+            self.assert_apply_restarts_no_agent(NEW)
+
+
+class RandomWeights(OldCluster):
+    """2.0.0 calls such a model ready. The new version needs a setting for that, which 2.0.0 refuses."""
+
+    def setUp(self):
+        self.settings = self.settings | {"overrides": self.overrides(GLM_REHEARSAL_FAULT="nonsense")}
+        self.questions = [question._replace(answer=None) for question in self.questions]
+        super().setUp()
+
+    def test_the_steps_of_the_guide_restart_no_engine(self):
+        before = self.processes()
+        without_tests = TIMING | {"canary_interval": "off"}
+        self.apply(NEW, timing=without_tests)
+        self.upgrade(NEW)
+        self.apply(NEW, random_weights=True)
+        self.await_service()
+        self.apply(NEW, timing=without_tests)
+        self.upgrade(OLD)
+        self.apply(OLD)
+        self.await_service()
+        self.assertEqual(self.processes(), before)
+
+
+class WayBack(OldCluster):
+    def old_archive(self):
+        name = f"glm-agent-2.0.0-linux-{platform.machine()}.tar.gz"
+        unit = ROOT / "Deploy/Packaging/glm-agent.service"
+        with tarfile.open(self.directory / name, "w:gz", compresslevel=0) as archive:
+            archive.add(OLD, "old/bin/glm-agent")
+            archive.add(unit, "old/lib/systemd/system/glm-agent.service")
+            archive.add(self.directory, "old/share", recursive=False)
+        return name
+
+    def assert_way_back_is_refused(self, *says):
+        before = self.agents(), self.everywhere("cksum /usr/local/bin/glm-agent")
+        self.glm("upgrade", "-y", self.old_archive(), code=1, says=["Nothing was changed", *says])
+        self.assertEqual((self.agents(), self.everywhere("cksum /usr/local/bin/glm-agent")), before)
+
+    def events(self):
+        return [json.loads(line)["sequence"] for line in self.nodes[0].sh("glm-agent events --json").splitlines()]
+
+    def test_the_old_version_refuses_new_settings_and_continues_from_the_state_of_the_new_one(self):
+        first = self.nodes[0]
+        self.upgrade(NEW)
+        self.apply(NEW, cluster_id="a1b2c3", fallback_return="manual")
+        self.assert_way_back_is_refused("cluster_id", "fallback_return")
+        self.everywhere("sed -i /^cluster_id:/d /etc/glm-agent/agent.yaml")
+        self.apply(NEW)
+
+        first.sh("glm-agent pause")
+        self.assert_way_back_is_refused("glm-agent resume")
+        first.sh("glm-agent resume")
+        self.apply(NEW, overrides=self.overrides(GLM_REHEARSAL_FAULT="crash-at-start"), code=1)
+        self.assertTrue(self.status()["undone"])
+        self.apply(NEW)
+        self.await_service()
+        self.lose_last_node()
+
+        events = self.events()
+        with self.unnoticed(["mixed"]):
+            self.glm("upgrade", "-y", self.old_archive(), nodes="node-1,node-2,node-3", says=["node-3: done"])
+        self.assertEqual(self.events()[:len(events)], events)
+        self.return_last_node()
+        self.upgrade(OLD)
+        # 2.0.0 ends a fallback only for an order.
+        self.apply(OLD)
+        self.await_service()
+        self.assert_crash_costs_one_load("decode-0")
+
+
+if __name__ == "__main__":
+    main()
