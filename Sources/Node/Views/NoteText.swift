@@ -97,11 +97,7 @@ extension NodeNote {
         case .formerLog(let directory):
             "the Raft log of this node belonged to another cluster, and is kept in \(directory). Its "
                 + "orders are no longer in force. Repeat those that you need, then remove this directory"
-        case .unkillable(let shard, let processIDs):
-            "SIGKILL does not end \(processIDs.count == 1 ? "process" : "processes") "
-                + processIDs.map { "\($0)" }.joined(separator: ", ")
-                + " of \(shard). They hang in the kernel (see `dmesg`), and no engine starts "
-                + "here before they have ended. If they do not end, reboot this node"
+        case .unkillable(let shard, let processIDs): Self.text(ofUnkillable: processIDs, of: shard)
         case .abandoned(let shard, let command):
             "\(shard) runs here without a record, probably because a state directory was emptied. "
                 + "The agent cannot watch it, and cannot launch its rank while it runs. It may still "
@@ -115,6 +111,13 @@ extension NodeNote {
                 + "the leader, upgrade it. Otherwise the leader that wrote the row is faulty or was taken over"
         case .differingState: "its agreed state differs from the leader's; it fetches a snapshot"
         }
+    }
+
+    private static func text(ofUnkillable processIDs: [Int32], of shard: ShardID) -> String {
+        "SIGKILL does not end \(processIDs.count == 1 ? "process" : "processes") "
+            + processIDs.map { "\($0)" }.joined(separator: ", ")
+            + " of \(shard). They hang in the kernel (see `dmesg`), and no engine starts "
+            + "here before they have ended. If they do not end, reboot this node"
     }
 
     private static func text(of differences: [SettingDifference], _ leader: NodeID) -> String {
