@@ -18,8 +18,9 @@ public enum DiscoveryError: Error, Hashable {
 /// Keeps the list of servers current.
 public final class ServiceDiscovery {
     private struct Server {
-        /// Nil until the server was asked once.
         var name: GroupName?
+        /// Whether the first questions to it have ended. It gets no name before.
+        var isDescribed = false
         var role: Role?
         /// The routers that list it. Nil stands for the command line.
         var sources: Set<Endpoint?> = []
@@ -52,8 +53,11 @@ public final class ServiceDiscovery {
     /// Whether every engine that was asked for its arguments has answered.
     public var isIdle: Bool { !known.values.contains(where: \.isAsked) }
 
-    public var servers: [WatchedServer] {
-        known.compactMap { endpoint, server in
+    /// New servers get their names here, in the order of their addresses. So each run gives the same names.
+    public func currentServers() -> [WatchedServer] {
+        let described = known.filter { $1.isDescribed || $1.role == .router }.keys
+        for endpoint in described.sorted(by: { ($0.host, $0.port) < ($1.host, $1.port) }) { name(endpoint) }
+        return known.compactMap { endpoint, server in
             guard let name = server.name else { return nil }
             var watched = WatchedServer(name, at: endpoint)
             watched.wasListening = server.wasListening
@@ -169,10 +173,8 @@ public final class ServiceDiscovery {
     // MARK: - Engines
 
     private func describeEngines(completion: @escaping () -> Void) {
-        let all = known.keys.sorted { ($0.host, $0.port) < ($1.host, $1.port) }
         let engines = known.filter { $1.role != .router && $1.shape == nil && !$1.isAsked }.map(\.key)
         engines.gather(describe) { [self] _ in
-            for endpoint in all { name(endpoint) }
             for endpoint in engines { readArguments(of: endpoint) }
             completion()
         }
@@ -189,6 +191,7 @@ public final class ServiceDiscovery {
             let queues = document(results[1], of: endpoint)?["loads"]?[0]?["disaggregation"]
             server.role = Role(mode: model?["disaggregation_mode"]) ?? Role(mode: queues?["mode"]) ?? server.role
             server.prefix = model?["model_type"]?.stringValue?.hasPrefix("glm") == true ? Self.prefixOfGLM : ""
+            server.isDescribed = true
             server.wasListening = true
             if case .failure(let failure) = results[0] {
                 server.wasListening = ![.refused, .unreachable].contains(failure.cause)
@@ -207,7 +210,6 @@ public final class ServiceDiscovery {
             server.bootstrapPort = server.bootstrapPort ?? UInt16(port: info["disaggregation_bootstrap_port"])
             server.shape = PassShape((info.objectValue ?? []).compactMap(Argument.init(setting:)))
             known[endpoint] = server
-            name(endpoint)
         }
     }
 

@@ -91,7 +91,7 @@ final class WatchSession {
 
     private func step() {
         watch.hasUnseenWorkers = !discovery.skippedWorkers.isEmpty
-        for request in watch.step(discovery.servers, at: loop.now, wall: loop.wallTime) {
+        for request in watch.step(discovery.currentServers(), at: loop.now, wall: loop.wallTime) {
             switch request {
             case .test(let call): send(call)
             case .probe(let shard, let kind): probe(shard, kind)
