@@ -96,7 +96,7 @@ public final class NodeExaminer {
         findOwnProcesses(stateDirectory) { [self] before in
             if !plan.isBeforeHandover { scripts = ScriptWatch() }
             var asked = request(for: plan, scope)
-            if scripts.state == .running, !isForPerson {
+            if scripts.state != nil, !isForPerson {
                 asked.fabricMaxAge = Self.fabricAgeBesideScripts
             }
             takeInventory(asked) { [self] inventory in
