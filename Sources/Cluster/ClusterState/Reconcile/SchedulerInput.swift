@@ -110,7 +110,12 @@ public struct SchedulerInput: Sendable {
             // An engine that serves there may lend the node.
             return isOccupied ? closed(ordered) : ordered
         }
-        guard ordered == .eligible, !isOccupied else { return .draining }
+        if isOccupied { return .draining }
+        guard ordered == .eligible else {
+            // The suspicion is about engines, and a cordon moves nothing. So together they move no running router.
+            let hasOnlyRouters = !running.isEmpty && !holdsEngine(node)
+            return hasOnlyRouters ? ordered : .draining
+        }
         // A successor would wait on an unfit node without end, while other groups could lend it nodes.
         let isUnfit = state.taints(of: node, at: now).contains(where: \.isProof)
         if isUnfit, state.workers.contains(where: \.isRetired) { return .draining }

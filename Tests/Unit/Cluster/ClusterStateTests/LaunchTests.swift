@@ -125,6 +125,17 @@ import Testing
         #expect(state.current(of: router.name) == router)
     }
 
+    @Test mutating func `a cordon does not move the router of a suspect node`() throws {
+        let (node, router) = (NodeID("n1"), GroupName("router"))
+        state.take(.restart(Self.prefill, .atOnce))
+        state.suspect(node, of: Self.prefill, at: Fixture.time)
+        _ = wait(of: Self.prefill)
+        try #require(state.ranks(of: node).map(\.group) == [router])
+        state.take(.cordon(node, .cordon))
+        _ = wait(of: Self.prefill)
+        #expect(state.plan?.group(router)?.nodes == [node])
+    }
+
     @Test mutating func `a prefill group returns only when decode has noticed its end`() throws {
         let silence = try #require(state.deployment?.profile.decodeHeartbeatTimeout)
         state.take(.restart(Self.prefill, .atOnce))
