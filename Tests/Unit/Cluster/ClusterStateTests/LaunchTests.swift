@@ -136,6 +136,26 @@ import Testing
         #expect(state.plan?.group(router)?.nodes == [node])
     }
 
+    @Test mutating func `a revision is not proven while no router serves`() {
+        for router in state.current where router.role == .router {
+            state.update(router.id) { $0.stage = .loading(needsTest: false) }
+        }
+        state.revisions[0].isProven = false
+        state.revisions[0].isGood = false
+        _ = wait()
+        #expect(!state.revisions[0].isProven)
+    }
+
+    @Test(arguments: [Taint.GateResult.error, .guess])
+    mutating func `the examination of another group refutes an error, but no guess`(result: Taint.GateResult) {
+        state.take(.cordon(Self.spare, .cordon))
+        state.take(.restart(Self.decode, .atOnce))
+        state.taint(Self.last, .gate(of: Self.prefill, evidence: "no route", result), at: Fixture.time)
+        facts.gate = .examined(Gate.Examination(obstacles: []))
+        _ = wait()
+        #expect(state.taints(of: Self.last, at: Fixture.time).isEmpty == (result == .error))
+    }
+
     @Test mutating func `a prefill group returns only when decode has noticed its end`() throws {
         let silence = try #require(state.deployment?.profile.decodeHeartbeatTimeout)
         state.take(.restart(Self.prefill, .atOnce))
