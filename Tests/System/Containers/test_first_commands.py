@@ -9,6 +9,7 @@ import shutil
 
 from lab import PROGRAM, ROOT, LabError, run, wait_for, write
 from lab.client import Question, chat
+from lab.pages import blocks, first_commands
 from lab.systemd import NodesTest, main
 from runtimes import IMAGE, make_image_files, make_node
 from test_under_systemd import DOCKER, PATH
@@ -23,10 +24,6 @@ done
 exec /usr/local/bin/real-docker --config /root/.docker "$@"
 """
 PROXIES = {"proxies": {"default": {"httpProxy": "http://127.0.0.1:9", "httpsProxy": "http://127.0.0.1:9"}}}
-
-
-def blocks(page):
-    return re.findall(r"(?:^ {4}\S.*\n)+", (ROOT / page).read_text(), re.M)
 
 
 class PretendNodes(NodesTest):
@@ -78,9 +75,7 @@ class WithImage(PretendNodes):
 
     def install_wheel(self):
         """Runs the first command of the README, and returns the other two."""
-        lines = "".join(blocks("README.md")).splitlines()
-        install, init, apply = (next(line for line in lines if line.strip().startswith(start))
-                                for start in ("pip install", "glm-agent init", "glm-agent apply"))
+        install, init, apply = first_commands()
         (self.directory / "tree/bin").mkdir(parents=True)
         shutil.copy(PROGRAM, self.directory / "tree/bin/glm-agent")
         run(ROOT / "Deploy/Packaging/wheel", self.directory / "tree", "0", platform.machine(), self.directory)

@@ -7,6 +7,7 @@ import re
 import shutil
 
 from lab import PROGRAM, ROOT, run, write
+from lab.pages import first_commands
 from lab.systemd import NodesTest, main
 
 # The database of rpm is empty on Debian, so it knows neither glibc nor a shell.
@@ -63,16 +64,13 @@ class Readme(NodesTest):
     on_loopback = False
 
     def test_three_commands_lead_from_the_wheel_to_a_cluster_that_answers(self):
-        section = (ROOT / "README.md").read_text().split("\n## Install it\n")[1]
-        commands = re.search(r"(^    .*\n)+", section, re.M)[0].replace("\\\n", "").splitlines()
-        self.assertEqual(len(commands), 3)
         shutil.copy(WHEEL, self.directory)
         tools = self.directory / "venv/bin"
         run("/usr/bin/python3", "-m", "venv", tools.parent)
         write(tools / "ssh", '#!/bin/sh\nexec /usr/bin/ssh -F ssh "$@"\n', 0o755)
-        for command in commands:
+        for command in first_commands():
             command = command.replace(" init ", " init --engine rehearsal ").replace(" apply ", " apply --yes ")
-            print("$", command.strip(), flush=True)
+            print("$", command, flush=True)
             # This network has no package index.
             done = run("bash", "-ec", command, cwd=self.directory,
                        env=os.environ | {"PATH": f"{tools}:/usr/sbin:/usr/bin"}, timeout=400)

@@ -15,6 +15,7 @@ import unittest
 from pathlib import Path
 
 from lab import PROGRAM, ROOT, Cluster, Loopback, isolate, run, wait_for, write
+from lab.pages import commands, first_commands
 
 README, FIRST_HOUR = PAGES = ["README.md", "Deploy/Guide/first-hour.md"]
 INSTALL = "Tests/System/Install/test_install.py"
@@ -49,13 +50,6 @@ SETTINGS = {
 SUPERVISOR = ["bash", "-c", 'until "$@"; do sleep 2; done', "-"]
 
 
-def commands(page):
-    """Every line of an indented block, and every call of the program in a sentence or a table."""
-    text = re.sub(r"\\\n +", "", (ROOT / page).read_text())
-    assert "```" not in text, f"{page}: indent the block, so that its commands are run"
-    return [block or inline for block, inline in re.findall(r"^ {4}(\S.*)|`(glm-agent [^`]+)`", text, re.M)]
-
-
 class Pages(unittest.TestCase):
     def test_the_commands_that_run_elsewhere_are_on_a_page_and_have_real_options(self):
         on_pages = [command for page in PAGES for command in commands(page)]
@@ -70,7 +64,7 @@ class Pages(unittest.TestCase):
     def test_the_chinese_page_has_the_commands_of_the_readme_from_the_wheel_to_the_first_repair(self):
         english, chinese = commands(README), commands("Deploy/Guide/zh.md")
         first, last = english.index(chinese[0]), english.index("glm-agent doctor")
-        self.assertTrue(chinese[0].startswith("pip install"))
+        self.assertEqual(chinese[0], first_commands()[0])
         self.assertEqual(chinese[:last - first + 1], english[first:last + 1])
         self.assertEqual([command for command in chinese if command not in english], [])
 
