@@ -117,7 +117,7 @@ extension NodeMachine {
         for instance in state.running {
             let group = instance.assignment
             guard let rank = group.rank(of: configuration.local) else { continue }
-            if group.role.isEngine, instance.hasServed {
+            if group.role.isEngine, instance.hasLoaded {
                 let address = group.ranks[rank.value].address
                 sources[instance.shard(rank)] = [Endpoint(host: address, port: group.http.port)]
             } else if group.role == .router,

@@ -75,8 +75,8 @@ public struct NodeMachine: Sendable {
     ) -> Instant? {
         guard !isOver else { return nil }
         // A tick is due at least every `reportInterval`. For any time beyond that, the node was suspended.
-        let pause = now - self.now - configuration.reportInterval
-        if pause >= .zero { slept(for: pause, until: now) }
+        let suspension = now - self.now - configuration.reportInterval
+        if suspension >= .zero { wasSuspended(for: suspension, until: now) }
         self.now = now
         self.wall = wall
         noteLeader()
@@ -120,11 +120,11 @@ public struct NodeMachine: Sendable {
     }
 
     /// While this node was suspended, it received no messages. This time does not count against other nodes.
-    private mutating func slept(for pause: Duration, until now: Instant) {
-        leadership.controller?.slept(for: pause, until: now)
-        guard pause > .zero else { return }
-        directory.slept(for: pause)
-        worker.slept(for: pause)
+    private mutating func wasSuspended(for duration: Duration, until now: Instant) {
+        leadership.controller?.wasSuspended(for: duration, until: now)
+        guard duration > .zero else { return }
+        directory.wasSuspended(for: duration)
+        worker.wasSuspended(for: duration)
     }
 
     /// When the next tick is due.

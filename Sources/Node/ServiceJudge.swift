@@ -123,7 +123,7 @@ struct ServiceJudge: NodePart {
             let times = groups.compactMap { group in
                 let record = state.record(of: group)
                 let current = state.current(of: group)
-                return current?.hasServed ?? false
+                return current?.hasLoaded ?? false
                     ? absences(in: current).min().flatMap(view.wall(at:))
                     : failureOfPredecessor(of: record)?.time
                         ?? restarts(of: group).last.map { $0.failedAt ?? $0.detectedAt }

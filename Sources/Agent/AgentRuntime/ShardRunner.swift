@@ -149,7 +149,7 @@ final class ShardRunner {
         workTimers[shard] = driver.loop.after(Self.workInterval) { [weak self] in
             self?.queue.compute({ ProcessWork.ofTree(root) }) { processes in
                 guard let self, self.workTimers.removeValue(forKey: shard) != nil else { return }
-                if self.driver.machine.state.instance(shard.id)?.hasServed == true {
+                if self.driver.machine.state.instance(shard.id)?.hasLoaded == true {
                     return self.watchWork(of: shard, below: root, ServingWork(), after: .zero)
                 }
                 var work = known

@@ -106,13 +106,13 @@ extension ReplicatedState {
 
     /// The nodes that the plan adds to a group whose current instance has served.
     public func newcomers(to group: Assignment) -> [NodeID] {
-        guard let old = current(of: group.name), old.hasServed else { return [] }
+        guard let old = current(of: group.name), old.hasLoaded else { return [] }
         return group.nodes.filter { !old.has($0) }
     }
 
     /// Whether an instance serves, and the agreed deployment launches it differently or not at all.
     func isOutdated(_ instance: Instance) -> Bool {
-        instance.isCurrent && instance.hasServed && instance.revision != plan?.revision
+        instance.isCurrent && instance.hasLoaded && instance.revision != plan?.revision
     }
 
     /// Whether a planned group replaces an outdated instance: under the same name, or on its nodes.

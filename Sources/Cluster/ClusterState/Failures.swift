@@ -29,7 +29,7 @@ extension ReplicatedState {
     /// still serves.
     func mayGiveUp(_ group: GroupName) -> Bool {
         if let old = servingPredecessor(of: group), isOptional(old) { return true }
-        return !hasServed(group)
+        return !isLaunchProven(of: group)
     }
 
     /// Whether a retired instance may stay if its successor cannot start.

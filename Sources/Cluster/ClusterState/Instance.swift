@@ -117,7 +117,7 @@ public struct Instance: Hashable, Sendable {
     var mayHaveProcesses: Bool { isRunning || isRetired }
 
     /// Whether it runs and has loaded.
-    public var hasServed: Bool { servesSince != nil && isRunning }
+    public var hasLoaded: Bool { servesSince != nil && isRunning }
     /// Whether the routers should have it as a worker now.
     public var takesTraffic: Bool { stage == .serving }
     /// Whether it gets requests as soon as it answers.

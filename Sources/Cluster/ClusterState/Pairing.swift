@@ -42,7 +42,7 @@ public struct Pairing: Hashable, Sendable {
 }
 
 extension Instance {
-    fileprivate var takesPartInTransfers: Bool { hasServed && stage != .withdrawn }
+    fileprivate var takesPartInTransfers: Bool { hasLoaded && stage != .withdrawn }
 }
 
 extension ReplicatedState {
@@ -107,7 +107,7 @@ extension ReplicatedState {
 
     /// Sets `isAtRankLimit` of the prefill instances that must not meet this decode instance.
     private mutating func markPrefillGroupsAtTheirLimit(for decode: Instance) {
-        let loading = running.filter { $0.role == .decode && !$0.hasServed }
+        let loading = running.filter { $0.role == .decode && !$0.hasLoaded }
         for prefill in partners(of: decode) where rankLimit(of: prefill, meeting: loading) != nil {
             update(prefill.id) { $0.pairing.isAtRankLimit = true }
         }
@@ -205,6 +205,6 @@ extension ReplicatedState {
         guard let store = current(of: owner), store.assignment.store == group.store else { return false }
         // A store in its own process must already serve. Otherwise rank 0 of the prefill group on the same node, which
         // also tries to open a store, may take the port first.
-        return store.role != .store || store.hasServed
+        return store.role != .store || store.hasLoaded
     }
 }

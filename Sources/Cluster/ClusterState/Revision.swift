@@ -170,7 +170,7 @@ extension ReplicatedState {
     }
 
     /// Whether the launch of a group under the revision in force has ever served, or is the cluster's own choice.
-    func hasServed(_ group: GroupName) -> Bool {
+    func isLaunchProven(of group: GroupName) -> Bool {
         if provenRevision == revision || isOwnRevision { return true }
         let roleServes = instances.contains { $0.takesTraffic && $0.revision == revision && $0.role == group.role }
         if roleServes { return true }

@@ -16,7 +16,7 @@ extension ReplicatedState {
     /// The input of the `GroupMachine` of an instance.
     public func view(of instance: Instance, ranks: [RankView]) -> GroupView {
         var view = GroupView(ranks: ranks)
-        view.hasServed = instance.hasServed || !instance.role.isEngine
+        view.hasLoaded = instance.hasLoaded || !instance.role.isEngine
         view.takesTraffic = instance.takesTraffic
         view.repeatsRestart = record(of: instance.name).series.failedTests > 0 && !hasSpare
         // The end of a store ends the engines that use it.

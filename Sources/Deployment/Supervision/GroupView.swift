@@ -5,8 +5,8 @@ public import Base
 
 /// A running generation as its leader sees it at one moment.
 public struct GroupView: Hashable, Sendable {
-    /// Whether this generation has served, or would lose no loading progress if it ended.
-    public var hasServed = false
+    /// Whether this generation has loaded, or would lose no loading progress if it ended.
+    public var hasLoaded = false
     /// Whether no request is answered until this group serves.
     public var isAwaited = false
     public var health = Health.unknown

@@ -134,12 +134,12 @@ public struct ShardMachine: Hashable, Sendable {
         }
     }
 
-    /// The node was suspended for `pause`. This time does not count for any limit.
-    public mutating func slept(for pause: Duration) {
-        loadingSince = loadingSince.map { $0 + pause }
-        loggedReadyAt = loggedReadyAt.map { $0 + pause }
-        if let since = failing?.since { failing?.since = since + pause }
-        askedAt = askedAt + pause
+    /// The node was suspended for `duration`. This time does not count for any limit.
+    public mutating func wasSuspended(for duration: Duration) {
+        loadingSince = loadingSince.map { $0 + duration }
+        loggedReadyAt = loggedReadyAt.map { $0 + duration }
+        if let since = failing?.since { failing?.since = since + duration }
+        askedAt = askedAt + duration
     }
 
     public mutating func step(_ input: ShardInput, at now: Instant, wall: WallTime, into actions: inout [ShardAction]) {

@@ -77,7 +77,7 @@ struct ClusterKnowledge: NodePart, Sendable {
         findings[node] = nil
     }
 
-    mutating func slept(until now: Instant) { reportTimes.inTimeSince = now }
+    mutating func wasSuspended(until now: Instant) { reportTimes.inTimeSince = now }
 
     // MARK: - Queries
 

@@ -205,9 +205,9 @@ struct Controller: Sendable {
     }
 
     /// This node was suspended and received no messages. This time does not count against other nodes.
-    mutating func slept(for pause: Duration, until now: Instant) {
-        cluster.slept(until: now)
-        observer.slept(for: pause)
+    mutating func wasSuspended(for duration: Duration, until now: Instant) {
+        cluster.wasSuspended(until: now)
+        observer.wasSuspended(for: duration)
     }
 
     /// Handles the answer of a node to a question of the gate.

@@ -31,8 +31,8 @@ struct Observer: Sendable {
         machines[id]?.masterProbed(result, at: now)
     }
 
-    mutating func slept(for pause: Duration) {
-        for id in machines.keys { machines[id]?.slept(for: pause) }
+    mutating func wasSuspended(for duration: Duration) {
+        for id in machines.keys { machines[id]?.wasSuspended(for: duration) }
     }
 
     mutating func observe(
@@ -211,7 +211,7 @@ struct ReportReading: ClusterReader {
         if let node = nodeWithOtherSoftware(instance) {
             return .failed(EndCause(.softwareChanged(on: node)), at: nil)
         }
-        if verdict == .unknown, !instance.hasServed { return .down }
+        if verdict == .unknown, !instance.hasLoaded { return .down }
         guard case .failed(var cause, _) = verdict else { return verdict }
         let diagnoses = Diagnoses(cluster: cluster)
         if let finding = verdict.finding {
@@ -308,7 +308,7 @@ extension NodeReport {
 extension GroupDecision {
     /// An instance that has never served does not answer, even if nobody has asked it.
     func answers(of instance: Instance) -> Answer {
-        if answers == .unknown, !instance.hasServed { return .no }
+        if answers == .unknown, !instance.hasLoaded { return .no }
         return answers
     }
 }

@@ -46,7 +46,7 @@ struct ViewPublisher: Sendable {
             absent: Set(seen.absences.keys), voters: voters, isPaused: state.pause != nil)
         guard basis != lossCosts?.basis else { return }
         // The costs during a load would be outdated at once.
-        let isSettled = state.running.allSatisfy(\.hasServed) && state.retired.isEmpty
+        let isSettled = state.running.allSatisfy(\.hasLoaded) && state.retired.isEmpty
         guard isSettled else {
             lossCosts = (basis: basis, costs: [])
             return

@@ -131,9 +131,9 @@ struct Directory: NodePart, Sendable {
         self.actions.removeAll(keepingCapacity: true)
     }
 
-    /// This node was suspended for `pause`. This time does not count against other nodes.
-    mutating func slept(for pause: Duration) {
-        nodes.agentGoneReports = nodes.agentGoneReports.mapValues { $0 + pause }
+    /// This node was suspended for `duration`. This time does not count against other nodes.
+    mutating func wasSuspended(for duration: Duration) {
+        nodes.agentGoneReports = nodes.agentGoneReports.mapValues { $0 + duration }
     }
 
     /// Whether the passing of time changes nothing outside of SWIM.

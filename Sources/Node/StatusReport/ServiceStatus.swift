@@ -107,7 +107,7 @@ extension StatusReport {
             return .waits(.operator)
         }
         if let current = state.current(of: record.name) {
-            if isPaused, current.hasServed || summary?.condition == .stopping {
+            if isPaused, current.hasLoaded || summary?.condition == .stopping {
                 return .waits(.operator)
             }
             // The generation ends at `until` if its node or its progress does not return.
@@ -115,10 +115,10 @@ extension StatusReport {
             // The limit of a silent host moves with each probe. Such a generation mostly ends when its patience is
             // over.
             let silent = current.nodes.filter { !view.hostAnswers($0) }.compactMap(absentSince).min()
-            if current.hasServed, let since = silent.flatMap(view.wall(at:)) {
+            if current.hasLoaded, let since = silent.flatMap(view.wall(at:)) {
                 return .at(max(wall, since + state.patience(of: record.name)))
             }
-            let launch = summary?.until ?? (current.hasServed ? nil : current.launchedAt)
+            let launch = summary?.until ?? (current.hasLoaded ? nil : current.launchedAt)
             return launch.map(Forecast.at) ?? .waits(.decision)
         }
         if state.occupants(of: planned).contains(where: {

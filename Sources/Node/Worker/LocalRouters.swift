@@ -136,7 +136,7 @@ struct LocalRouters: NodePart, Sendable {
 
     private func isServing(_ instance: Instance) -> Bool {
         let condition = summary(of: instance)?.condition
-        if condition == .degraded { return instance.hasServed }
+        if condition == .degraded { return instance.hasLoaded }
         return condition == .ready
     }
 

@@ -185,8 +185,8 @@ struct LocalShards: NodePart, Sendable {
         return deadline <= now
     }
 
-    mutating func slept(for pause: Duration) {
-        for shard in machines.keys { machines[shard]?.slept(for: pause) }
+    mutating func wasSuspended(for duration: Duration) {
+        for shard in machines.keys { machines[shard]?.wasSuspended(for: duration) }
     }
 
     var nextDeadline: Instant? {

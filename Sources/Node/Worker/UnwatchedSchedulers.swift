@@ -31,7 +31,7 @@ struct UnwatchedSchedulers: Sendable {
     private func serves(_ shard: ShardID, seeing view: NodeView) -> Bool {
         guard view.leaderView[shard.group]?.condition == .ready else { return false }
         guard let instance = view.agreed.state.instance(shard.id) else { return false }
-        return instance.isCurrent && instance.hasServed
+        return instance.isCurrent && instance.hasLoaded
     }
 
     func notes(about machines: [ShardID: ShardMachine], at now: Instant) -> [NodeNote] {

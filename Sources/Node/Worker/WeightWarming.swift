@@ -27,7 +27,7 @@ extension WeightWarming {
         let groups = plan.groups.filter(\.role.isEngine) + running.map(\.assignment)
         let hasRank = groups.contains { $0.rank(of: local) != nil }
         guard !hasRank, !shards.hasEngine else { return nil }
-        let isAnyLoading = running.contains { !$0.hasServed }
+        let isAnyLoading = running.contains { !$0.hasLoaded }
         self.init(modelPath: deployment.modelPath, isPaused: isAnyLoading)
     }
 }

@@ -116,8 +116,8 @@ struct Worker: NodePart, Sendable {
 
     // MARK: - Time
 
-    /// This node was suspended for `pause`. This time does not count for the limits of any `ShardMachine`.
-    mutating func slept(for pause: Duration) { shards.slept(for: pause) }
+    /// This node was suspended for `duration`. This time does not count for the limits of any `ShardMachine`.
+    mutating func wasSuspended(for duration: Duration) { shards.wasSuspended(for: duration) }
 
     /// Whether a step would do nothing, provided that only the time and the leader's view may have changed.
     func isIdle(at now: Instant, _ leaderView: LeaderView) -> Bool {

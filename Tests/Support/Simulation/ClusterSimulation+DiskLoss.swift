@@ -179,7 +179,7 @@ extension ClusterSimulation {
                 && machine.appliedIndex == newest.appliedIndex
         }
             && watch.serving.keys.allSatisfy { shard in
-                newest.state.current(of: shard.group).map { $0.id == shard.id && $0.hasServed } ?? false
+                newest.state.current(of: shard.group).map { $0.id == shard.id && $0.hasLoaded } ?? false
             } && (!watch.hasFormedNewCluster || newest.status(at: now, wall: wall(of: 0)).ready)
     }
 

@@ -134,7 +134,7 @@ extension Invariants {
         return groups.contains { $0.role == instance.name.role }
             && !groups.contains {
                 $0.role == taker.role && $0.name != taker && state.isWanted($0.name)
-                    && state.current(of: $0.name)?.hasServed ?? false
+                    && state.current(of: $0.name)?.hasLoaded ?? false
             }
     }
 

@@ -93,7 +93,7 @@ struct FallbackRules: Rules {
         let failures = state.record(of: group.name).series.count
         let isBudgetUsed = state.hasFailed(group.name) && failures >= timing.restartBudget
         guard isBlocked || isBudgetUsed else { return false }
-        return state.hasServed(group.name)
+        return state.isLaunchProven(of: group.name)
     }
 
     // MARK: - The return

@@ -20,7 +20,7 @@ struct HealthRules: Rules {
     func recordProgress(_ next: inout ReplicatedState) {
         for instance in supervised where instance.isCurrent {
             let verdict = seen[instance].verdict
-            if !instance.hasServed {
+            if !instance.hasLoaded {
                 if verdict.answers == .yes { next.loaded(instance.id, stamp) }
             } else if verdict.passesFor != nil, instance.role.isEngine, !instance.hasPassed {
                 next.update(instance.id) { $0.hasPassed = true }
@@ -139,7 +139,7 @@ struct HealthRules: Rules {
         let isRoleServed = next.instances.contains { $0.role == failed.role && $0.takesTraffic }
         guard finding.mayLieInPair, hasTriedAlone, !isRoleServed else { return }
         for partner in next.running
-        where partner.hasServed && [.prefill, .decode].contains(partner.role) {
+        where partner.hasLoaded && [.prefill, .decode].contains(partner.role) {
             next.end(partner.id, EndCause(.jointRestart(with: failed.name, finding)), stamp)
             next.changeSeries(of: partner.name, at: stamp.time) {
                 $0.suspect(partner.nodes, at: stamp.time)

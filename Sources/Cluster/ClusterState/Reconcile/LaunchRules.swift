@@ -206,7 +206,7 @@ struct LaunchRules: Rules {
             guard decode.role == .decode, decode.storeGeneration == last.storeGeneration else { return false }
             if state.sharesStore { return true }
             let mayHaveMet = last.servesSince == nil || decode.pairing.partners.contains(group.name)
-            return decode.hasServed && mayHaveMet
+            return decode.hasLoaded && mayHaveMet
         }
         return isKnown ? deployment.profile.decodeHeartbeatTimeout : nil
     }

@@ -163,7 +163,7 @@ private struct DryRun {
     /// - Returns: whether an instance of the selected roles was loading or waited for its test.
     mutating func finishLoads(where isSelected: (Role) -> Bool) -> Bool {
         let loading = state.current.filter {
-            let isStarting = !$0.hasServed || $0.isPending
+            let isStarting = !$0.hasLoaded || $0.isPending
             return isSelected($0.role) && isStarting && !loaded.contains($0.id)
         }
         loaded.formUnion(loading.map(\.id))
@@ -210,7 +210,7 @@ private struct DryRun {
     /// An instance that has stopped answering stays so.
     private func answers(_ instance: Instance) -> Bool {
         if let lost, instance.has(lost) { return false }
-        guard first.state.instance(instance.id)?.hasServed == true else {
+        guard first.state.instance(instance.id)?.hasLoaded == true else {
             return loaded.contains(instance.id)
         }
         return first.seen.instances[instance.id]?.verdict.answers != .no

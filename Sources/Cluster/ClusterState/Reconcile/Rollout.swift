@@ -91,7 +91,7 @@ struct Rollout: Rules {
     /// Why an instance that has served is not replaced yet.
     func obstacle(toReplacing instance: Instance) -> GroupWait? {
         let isStopped = !state.isWanted || state.record(of: instance.name).isStoppedByOperator
-        guard instance.hasServed, !isStopped else { return nil }
+        guard instance.hasLoaded, !isStopped else { return nil }
         let prolongsOutage = !state.isServing && state.delaysService(instance)
         guard !prolongsOutage else { return nil }
         if state.isOutdated(instance), let wait = obstacleToAnySuccessor() { return wait }

@@ -241,7 +241,7 @@ public struct SchedulerInput: Sendable {
         // A group with a silent host is the first to give up its other nodes.
         let absences = held.nodes.compactMap { $0.flatMap { seen.absences[$0] } }
         if absences.contains(where: { !$0.hostAnswers }) { return .waiting }
-        guard current.hasServed else { return .loading }
+        guard current.hasLoaded else { return .loading }
         let isUpToDate = current.revision == state.revision && !isNearRankLimit(current)
         return isUpToDate ? .serving : .outdated
     }

@@ -115,7 +115,7 @@ extension Succession {
             return [Retirement(next, keepsTraffic: false)]
         }
         guard inTheWay.isEmpty else { return interruption(obsolete, &held) }
-        let loading = new.first { state.current(of: $0.name)?.hasServed != true }
+        let loading = new.first { state.current(of: $0.name)?.hasLoaded != true }
         let awaited = loading ?? new.first
         for (old, _) in obsolete { held[old.name] = awaited.map { .service(of: $0.name) } }
         return []
@@ -192,7 +192,7 @@ extension Succession {
         guard new.isPending else { return false }
         // A group without a partner gets no test, so only its load is awaited.
         let awaitsTest = !new.hasPassed && seen[new].verdict.isTested
-        return !new.hasServed || awaitsTest
+        return !new.hasLoaded || awaitsTest
     }
 
     /// The retirement that lets one group of a change load on spares. Nil if none fits there, or if one has had its

@@ -225,8 +225,8 @@ struct Succession: Rules {
         let record = state.record(of: group)
         guard !record.isGivenUp, record.series.failedStarts < Self.failedStartLimit else { return false }
         // A router needs no test request, so it is admitted while it starts.
-        let hasServed = state.current(of: group)?.hasServed == true
-        let isDown = group.role == .router ? !hasServed : record.needsTest
+        let hasLoaded = state.current(of: group)?.hasLoaded == true
+        let isDown = group.role == .router ? !hasLoaded : record.needsTest
         guard isDown else { return false }
         return state.restartHistory.sinceServed(group).first?.kind != .nodeLost
     }

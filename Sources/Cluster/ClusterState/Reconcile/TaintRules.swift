@@ -120,7 +120,7 @@ struct TaintRules: Rules {
         let interval = timing.obstacleLimit / 2
         let isBetweenNodes = found.obstacles.contains { $0.node == nil || !$0.isAboutWeightsOrVersions }
         guard group.role.isEngine, isBetweenNodes else { return }
-        guard found.hasBlocked(group.nodes, for: interval), state.hasServed(group.name) else { return }
+        guard found.hasBlocked(group.nodes, for: interval), state.isLaunchProven(of: group.name) else { return }
         let lastFailure = state.record(of: group.name).series.failures.last?.time
         if let lastFailure, stamp.time - lastFailure < interval { return }
         next.changeSeries(of: group.name, at: stamp.time) { $0.suspect(nodes, at: stamp.time) }

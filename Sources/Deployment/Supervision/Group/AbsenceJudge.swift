@@ -34,10 +34,10 @@ struct AbsenceJudge: Hashable, Sendable {
         return answeredAt >= hostSilentSince
     }
 
-    mutating func slept(for pause: Duration) {
-        probe.slept(for: pause)
-        suspectedSince = suspectedSince.map { $0 + pause }
-        hostSilentSince = hostSilentSince.map { $0 + pause }
+    mutating func wasSuspended(for duration: Duration) {
+        probe.wasSuspended(for: duration)
+        suspectedSince = suspectedSince.map { $0 + duration }
+        hostSilentSince = hostSilentSince.map { $0 + duration }
     }
 
     mutating func masterProbed(_ result: ProbeResult, at now: Instant) {
@@ -52,7 +52,7 @@ struct AbsenceJudge: Hashable, Sendable {
 
     private mutating func noteAbsence(_ round: GroupRound) {
         invariant(!round.absent.isEmpty, "no node is absent")
-        hostSilentSince.track(round.view.hasServed && !round.silent.isEmpty, at: round.now)
+        hostSilentSince.track(round.view.hasLoaded && !round.silent.isEmpty, at: round.now)
     }
 
     // MARK: - Rank 0 reports that it is ready
@@ -101,7 +101,7 @@ struct AbsenceJudge: Hashable, Sendable {
 
         var waits: [Wait] = []
         for lost in round.absent {
-            if round.view.hasServed {
+            if round.view.hasLoaded {
                 waits.append(servingWait(for: lost, since: suspected, round))
             } else {
                 waits.append(loadWait(for: lost, since: suspected, progressedAt: progressedAt, &round))
@@ -172,7 +172,7 @@ struct AbsenceJudge: Hashable, Sendable {
         }
         let isEngineSilent = probe.hasFailed || isAnswerOverdue
         let mayServe = mayBeBusy || !isEngineSilent
-        let isDown = round.view.hasServed && !mayServe
+        let isDown = round.view.hasLoaded && !mayServe
         var decision = GroupDecision(isDown ? .down : .degraded, .nodeAbsent(lost.node, kind))
         decision.answers = mayServe ? .unknown : .no
         decision.probesMaster = probe.beginIfDue(&round)

@@ -30,13 +30,13 @@ public struct GroupMachine: Hashable, Sendable {
         self.policy = policy
     }
 
-    /// The leader's node was suspended for `pause`. This time does not count for the limits on starts, absence and
+    /// The leader's node was suspended for `duration`. This time does not count for the limits on starts, absence and
     /// silence.
-    public mutating func slept(for pause: Duration) {
-        start.slept(for: pause)
-        absence.slept(for: pause)
-        silence.slept(for: pause)
-        unresponsiveSince = unresponsiveSince.map { $0 + pause }
+    public mutating func wasSuspended(for duration: Duration) {
+        start.wasSuspended(for: duration)
+        absence.wasSuspended(for: duration)
+        silence.wasSuspended(for: duration)
+        unresponsiveSince = unresponsiveSince.map { $0 + duration }
     }
 
     /// The result of a probe that the leader's own node made.
@@ -116,7 +116,7 @@ public struct GroupMachine: Hashable, Sendable {
         guard let report = stuck.report, let probe = report.reason?.failedProbe else { return false }
         if silence.awaitsNetwork { return true }
         let isEngine = report.shard.group.role?.isEngine == true
-        let mayBeBusy = isEngine && round.view.hasServed && probe.isLate
+        let mayBeBusy = isEngine && round.view.hasLoaded && probe.isLate
         guard mayBeBusy, round.view.ranks.blocked == nil else { return false }
         // The node has already waited for `unresponsiveAfter` before it reported the rank.
         let remaining = round.patienceWithoutProof - policy.unresponsiveAfter

@@ -16,9 +16,9 @@ struct MasterProbe: Hashable, Sendable {
     /// A probe without any result is abandoned after this time.
     static func resultLimit(_ policy: SupervisionPolicy) -> Duration { policy.probeLimit * 2 }
 
-    mutating func slept(for pause: Duration) {
-        askedAt = askedAt.map { $0 + pause }
-        answeredAt = answeredAt.map { $0 + pause }
+    mutating func wasSuspended(for duration: Duration) {
+        askedAt = askedAt.map { $0 + duration }
+        answeredAt = answeredAt.map { $0 + duration }
     }
 
     mutating func record(_ result: ProbeResult, at now: Instant) {

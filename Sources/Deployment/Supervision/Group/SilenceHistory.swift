@@ -15,15 +15,15 @@ struct SilenceHistory: Hashable, Sendable {
     /// Whether a host is silent, or has just returned.
     var awaitsNetwork: Bool { silentUntil != nil }
 
-    mutating func slept(for pause: Duration) {
-        silentUntil = silentUntil.map { $0 + pause }
+    mutating func wasSuspended(for duration: Duration) {
+        silentUntil = silentUntil.map { $0 + duration }
     }
 
     mutating func observe(_ round: inout GroupRound) {
         for rank in round.silent { nodes.insert(rank.node) }
         let isSilent = round.view.isPartnerSilent || !round.silent.isEmpty
         // A new leader may follow a cut of the network that it has not seen.
-        let isInherited = round.view.hasServed && round.view.load != nil
+        let isInherited = round.view.hasLoaded && round.view.load != nil
         let mayHaveBeenSilent = wasSilent ?? isInherited
         if isSilent || mayHaveBeenSilent { silentUntil = round.now }
         wasSilent = isSilent

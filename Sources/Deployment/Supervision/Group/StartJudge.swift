@@ -26,9 +26,9 @@ struct StartJudge: Hashable, Sendable {
         ranks.mustShowProgress ? policy.loadStall : policy.loadStall * unseenWorkFactor
     }
 
-    mutating func slept(for pause: Duration) {
-        progressedAt = progressedAt.map { $0 + pause }
-        obstructedSince = obstructedSince.map { $0 + pause }
+    mutating func wasSuspended(for duration: Duration) {
+        progressedAt = progressedAt.map { $0 + duration }
+        obstructedSince = obstructedSince.map { $0 + duration }
     }
 
     /// - Returns: when a rank last made progress.

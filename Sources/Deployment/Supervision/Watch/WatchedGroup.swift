@@ -47,7 +47,7 @@ public struct WatchedGroup: Sendable {
     /// The last snapshot of each DP rank.
     public var ranks: [EngineSigns.Rank] { readings.progress.signs?.ranks ?? [] }
     /// Whether the engine serves, and its readings cannot tell a long pass from a hang.
-    public var hidesProgress: Bool { hasServed && readingCount > 0 && readings.progress.isBlind }
+    public var hidesProgress: Bool { hasLoaded && readingCount > 0 && readings.progress.isBlind }
 
     /// Whether its tests fail on this DP rank. A finding without a rank is about all of them.
     public func failsTests(onRank rank: Int) -> Bool {
@@ -56,10 +56,10 @@ public struct WatchedGroup: Sendable {
         return named == rank || finding.evidence.isDirect
     }
 
-    private var hasServed: Bool { probes.report.state != .loading }
+    private var hasLoaded: Bool { probes.report.state != .loading }
     var canBeTested: Bool {
         if isRouter { return probes.report.isHealthy }
-        return hasServed && server.name.role != nil
+        return hasLoaded && server.name.role != nil
     }
 
     var canaryEngine: CanaryEngine {
@@ -86,7 +86,7 @@ public struct WatchedGroup: Sendable {
     }
 
     public mutating func probed(_ probe: ProbeResult, at now: Instant, wall: WallTime) {
-        if probe == .refused, hasServed {
+        if probe == .refused, hasLoaded {
             // The process has ended. Whatever listens on this port later is a new generation.
             server.wasListening = false
             self = WatchedGroup(server, generation: shard.generation.next, at: now, wall: wall)
@@ -128,7 +128,7 @@ public struct WatchedGroup: Sendable {
             node: NodeID(server.http.host), rank: .master, absentSince: nil, hasReported: true, report: probes.report)
         var view = GroupView(ranks: [master])
         // `GroupMachine` waits longer for a group that has served at its first decision, as after a change of leader.
-        view.hasServed = hasServed && hasProbeResult
+        view.hasLoaded = hasLoaded && hasProbeResult
         view.health = health
         view.load = isRouter ? nil : settings.load
         view.takesTraffic = !told.contains(.wouldEject)
@@ -157,7 +157,7 @@ public struct WatchedGroup: Sendable {
 
     /// Nil if the agent would call the group ready.
     private func resultOfDecision(_ decision: GroupDecision) -> ResultAndReason? {
-        if hasServed {
+        if hasLoaded {
             return decision.condition == .ready ? nil : (.failing, decision.reason.map(WatchReason.group))
         }
         if hasEnded { return (.failing, .ended) }
@@ -218,7 +218,7 @@ public struct WatchedGroup: Sendable {
             if verdict.finding != nil, hasHealthyPeer, !isRouter { kinds.append(.wouldEject) }
             // The waits of the agent depend on the role.
             let mustEnd = verdict.mustEnd && server.name.role != nil
-            let wouldRestart = hasServed ? mustEnd : hasEnded
+            let wouldRestart = hasLoaded ? mustEnd : hasEnded
             if wouldRestart { kinds.append(.wouldRestart) }
             kinds.removeAll(where: told.contains)
             told += kinds

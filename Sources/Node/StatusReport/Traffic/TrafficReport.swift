@@ -12,7 +12,7 @@ extension StatusReport {
     /// Nil while no engine group serves.
     var traffic: TrafficStatus? {
         let planned = (state.plan?.groups ?? []).filter(\.role.isEngine)
-        guard planned.contains(where: { state.current(of: $0.name)?.hasServed ?? false }) else {
+        guard planned.contains(where: { state.current(of: $0.name)?.hasLoaded ?? false }) else {
             return nil
         }
         let groups = planned.map {
@@ -48,7 +48,7 @@ extension StatusReport {
     }
 
     private func metrics(of record: GroupRecord) -> Result<EngineMetrics, MissingMetrics> {
-        guard let current = state.current(of: record.name), current.hasServed else {
+        guard let current = state.current(of: record.name), current.hasLoaded else {
             return .failure(.notServing)
         }
         var shards: [EngineMetrics] = []

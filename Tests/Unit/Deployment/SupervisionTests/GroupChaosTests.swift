@@ -22,7 +22,7 @@ import Testing
         switch Int.random(in: 0..<6, using: &generator) {
         case 0: group.lose(rank)
         case 1: group.engineAnswers(generator.chance(0.5) ? .answers : .failing("no"))
-        case 2: group.view.hasServed = generator.chance(0.5)
+        case 2: group.view.hasLoaded = generator.chance(0.5)
         case 3: group.changeLeader()
         default:
             let state = Self.states[Int.random(in: 0..<Self.states.count, using: &generator)]

@@ -20,7 +20,7 @@ struct GroupDriver {
     /// A generation that serves and was polled once.
     static func serving(ranks: Int = 2) -> GroupDriver {
         var group = GroupDriver(ranks: ranks)
-        group.view.hasServed = true
+        group.view.hasLoaded = true
         for index in 0..<ranks { group.set(index, index == 0 ? .ready : .loading) }
         _ = group.decide()
         return group
@@ -75,7 +75,7 @@ struct GroupDriver {
     /// The leader's agent is suspended for a time.
     mutating func sleep(_ duration: Duration) {
         now = now + duration
-        machine.slept(for: duration)
+        machine.wasSuspended(for: duration)
     }
 
     mutating func decide() -> GroupDecision {

@@ -125,7 +125,7 @@ import Testing
 
     @Test func `a new leader gives a silent engine the time to recover from a cut`() {
         var group = GroupDriver()
-        group.view.hasServed = true
+        group.view.hasLoaded = true
         group.view.load = .seconds(360)
         group.set(0, .unresponsive, reason: .probesFail(for: .seconds(60), .unreachable("timeout")))
         #expect(group.decide().end == nil)

@@ -40,7 +40,7 @@ struct ShardDriver {
     /// The agent is suspended for a time.
     mutating func sleep(_ duration: Duration) {
         now = now + duration
-        machine.slept(for: duration)
+        machine.wasSuspended(for: duration)
     }
 
     /// Advances to the machine's next deadline. Returns false if there is none.

@@ -124,7 +124,7 @@ struct Leader {
         machines[instance.id] = machine
         if let due = machine.nextDeadline { look(at: due - .zero) }
         facts.verdict = judgement.verdict(on: view, at: world.instant)
-        if facts.verdict == .unknown, !instance.hasServed { facts.verdict = .down }
+        if facts.verdict == .unknown, !instance.hasLoaded { facts.verdict = .down }
         if let end = judgement.end, facts.verdict.finding == nil {
             facts.verdict = .failed(diagnosed(end, instance, world), at: nil)
         }
@@ -140,7 +140,7 @@ struct Leader {
     private func diagnosed(_ cause: EndCause, _ instance: Instance, _ world: World) -> EndCause {
         guard cause.isFailure, let death = world.engines[instance.id]?.death else { return cause }
         let time = TimeSpan(earliest: 0, latest: 0)
-        let kind = instance.hasServed ? "process-killed" : "exception"
+        let kind = instance.hasLoaded ? "process-killed" : "exception"
         // Each defective node has an error of its own.
         let defective = world.nodes.firstIndex {
             instance.has($0.node) && world.defects[$0.node] != nil

@@ -20,7 +20,7 @@ struct Tester {
     mutating func test(_ instances: [(Instance, GroupView)], in world: World) {
         let (state, now) = (world.state, world.instant)
         let tested = instances.filter { instance, view in
-            instance.role.isEngine && instance.hasServed && instance.stage != .withdrawn && !view.isBroken(at: now)
+            instance.role.isEngine && instance.hasLoaded && instance.stage != .withdrawn && !view.isBroken(at: now)
         }.map(\.0)
         canary.watch(
             tested.map(state.canaryEngine),
