@@ -14,10 +14,23 @@ struct CanaryRunner: Sendable {
     private static let namedGroupLimit = 8
 
     private(set) var canary = Canary()
-    private(set) var analysis = CanaryAnalysis()
+    private(set) var analysis: CanaryAnalysis
     private(set) var notes: [NodeNote] = []
     /// The `PassShape` of each tested revision. It is kept because `Profile.arguments(of:)` is slow.
     private var shapes: [UInt64: PassShape] = [:]
+
+    /// `earlier` is what the last leader has said. Its findings count from now, so they alone end no group.
+    init(after earlier: [GroupSummary] = []) {
+        var inherited: [ShardID: Health] = [:]
+        for summary in earlier where summary.answers == .no {
+            guard case .failsTests(let finding, _) = summary.reason else { continue }
+            let shard = ShardID(group: summary.group, generation: summary.generation, rank: .master)
+            let hasNeverAnswered = summary.tests?.result == .failing
+            inherited[shard] =
+                hasNeverAnswered ? .neverAnswered(finding) : .failing(finding, for: .zero, provenFor: .zero)
+        }
+        analysis = CanaryAnalysis(inherited: inherited)
+    }
 
     mutating func step(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
         guard let interval = cluster.timing.canaryInterval else {

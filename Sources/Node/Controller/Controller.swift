@@ -1,8 +1,8 @@
 // The controller runs on the leader and decides the next step. It observes, calls `reconcile`, and commits the result,
 // one transaction at a time. Nothing here acts on the world. Nodes act once the change is committed.
 //
-// A controller lives as long as its node leads in one term. The next leader learns everything from reports. Data that
-// must survive a change of leader is in the replicated state.
+// A controller lives as long as its node leads in one term. The next leader learns from reports, and takes the failed
+// tests from the last view. Data that must survive a change of leader is in the replicated state.
 
 import Base
 import ClusterState
@@ -24,7 +24,7 @@ struct Controller: Sendable {
     private var survey = Survey()
     private var reconciler = Reconciler()
     private var conditions = Conditions()
-    private var canary = CanaryRunner()
+    private var canary: CanaryRunner
     private var service = OutageRecorder()
     private var failures = FailureCount()
     private var idle = IdleWatch()
@@ -40,8 +40,10 @@ struct Controller: Sendable {
     /// Orders and repairs take turns, so that neither can keep the other waiting.
     private var isOrdersTurn = true
 
-    init(_ view: NodeView, term: Term, handedOverAt: Instant? = nil, seed: UInt64) {
+    /// `earlier` is what the last leader has said about the groups.
+    init(_ view: NodeView, term: Term, after earlier: [GroupSummary] = [], handedOverAt: Instant? = nil, seed: UInt64) {
         cluster = ClusterKnowledge(view, term: term)
+        canary = CanaryRunner(after: earlier)
         handover = LeadershipTransfer(handedOverAt: handedOverAt)
         publisher = ViewPublisher(at: view.now)
         generator = SeededGenerator(seed: seed)

@@ -1,6 +1,7 @@
 // Tests an engine that does not answer. The logs of all its ranks are read before its generation ends.
 
 import Base
+import ClusterState
 import Diagnosis
 import Node
 import Supervision
@@ -29,6 +30,29 @@ import Testing
         let alreadyRead = try #require(story.lastIndex { $0.contains("consults the logs of decode-0.g1") })
         let ended = try #require(story.firstIndex { $0.contains("applied ended decode-0") })
         #expect(alreadyRead < ended, "\(cluster.story)")
+    }
+
+    @Test(arguments: [false, true])
+    func `a new leader does not say that a hung group serves, until it answers again`(recovers: Bool) throws {
+        var cluster = try Cluster(.onePrefill, nodes: 4)
+        cluster.settle()
+        try wedge("decode-0", in: &cluster)
+        cluster.wait { (try? $0.machine(0).state.service.current?.level) == .notServing }
+        let (old, next) = (try #require(cluster.leader), cluster.follower)
+        #expect(try cluster.ask(old, .members(.lead(NodeID(cluster.name(next))))).isAccepted)
+        for _ in 1...30 {
+            cluster.pass(.milliseconds(100))
+            try #require(cluster.group("decode-0", by: next).availability.serving != true, "\(cluster.story)")
+            try #require(cluster.machine(next).state.service.current?.level == .notServing)
+        }
+        #expect(cluster.leader == next)
+        if recovers {
+            for process in cluster.processes(of: "decode-0") {
+                cluster.simulation.hosts[cluster.index(process.node)].engines[process.shard]?.isWedged = false
+            }
+        }
+        cluster.settle(within: .seconds(120))
+        #expect(try cluster.group("decode-0", by: next).generation == (recovers ? 1 : 2))
     }
 
     @Test func `missing schedulers cause a note and no failure while the group serves`() throws {

@@ -22,6 +22,8 @@ public struct CanaryAnalysis: Sendable {
     }
 
     private var health: [ShardID: Health] = [:]
+    /// The failures that the last leader had found, and about which the tests of this one have said nothing yet.
+    private var inherited: [ShardID: Health]
     /// Since when each engine has had the blame, and when it last had it.
     private var blamed: [ShardID: (since: Instant, last: Instant)] = [:]
     private var slowSince: [ShardID: Moment] = [:]
@@ -30,7 +32,7 @@ public struct CanaryAnalysis: Sendable {
     private var delays: [ShardID: TestReport.Delay] = [:]
     public private(set) var warnings: [CanaryWarning] = []
 
-    public init() {}
+    public init(inherited: [ShardID: Health] = [:]) { self.inherited = inherited }
 
     /// By rank 0.
     public subscript(shard: ShardID) -> Health { health[shard] ?? .unknown }
@@ -60,6 +62,7 @@ public struct CanaryAnalysis: Sendable {
         creditAnswersToUsers(subjects, at: now)
         compareSpeeds(subjects, at: now, wall: wall)
         for (route, test) in tests { assignBlame(route, test, canary, at: now) }
+        keepInherited(canary)
         markUnknownAnswers(subjects, canary)
         warn(subjects, canary)
     }
@@ -138,6 +141,28 @@ public struct CanaryAnalysis: Sendable {
             if isOtherStronger { return }
         }
         health[shard] = .failing(finding, for: duration, provenFor: proven)
+    }
+
+    /// A change of the leader repairs nothing. So an inherited failure lasts until a route of its engine has a verdict.
+    private mutating func keepInherited(_ canary: Canary) {
+        inherited = inherited.filter { shard, _ in
+            !canary.tests.contains { route, test in route.engines.contains(shard) && hasVerdict(route, test) }
+        }
+        // Without a route, no test could refute the failure. A router gets its route only after its first report.
+        for (shard, failure) in inherited where canary.tests.keys.contains(where: { $0.engines.contains(shard) }) {
+            health[shard] = failure
+        }
+    }
+
+    /// Whether the route works or refuses its tests, or one of its engines has the blame.
+    private func hasVerdict(_ route: CanaryRoute, _ test: RouteTest) -> Bool {
+        if [.passed, .refused].contains(test.outcome) || test.wait?.delay == .saturated { return true }
+        return route.engines.contains { shard in
+            switch self[shard] {
+            case .failing, .neverAnswered: true
+            case .unknown, .healthy, .busy: unverified[shard] != nil
+            }
+        }
     }
 
     private mutating func markUnverified(_ shard: ShardID, _ symptom: CanaryFinding.Symptom?) {
