@@ -88,6 +88,8 @@ public struct Canary: Hashable, Sendable {
             guard var test = tests[route], let generator = subjects[route.generator] else {
                 continue
             }
+            // A router gets no tests while it has users. Its outage must not begin at its last test.
+            if route.isEntry, hasUsers(at: now) { test.wasUsed(at: now.earlier(by: Self.userMemory)) }
             if let open = test.request {
                 // The call or its answer may be lost.
                 guard now - open.calledAt > open.call.wait + Self.callMargin else { continue }

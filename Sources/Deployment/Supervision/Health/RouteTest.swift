@@ -179,6 +179,9 @@ struct RouteTest: Hashable, Sendable {
         healthySince = healthySince ?? now
     }
 
+    /// Requests of users have passed the route at `time` or later.
+    mutating func wasUsed(at time: Instant) { goodAt = max(goodAt ?? time, time) }
+
     /// Whether a sign of work ends `streak`. It never disproves a wrong text, and an error only if `endsErrors`.
     private func doesWorkEndStreak(endsErrors: Bool) -> Bool {
         guard let streak else { return false }

@@ -164,6 +164,18 @@ private let mixed = ["mixed-0", "mixed-1"]
         #expect(bench.run(60) == ["router"])
     }
 
+    @Test func `the failure of a router begins after its last users, and not at its last test`() throws {
+        var bench = serving(pair)
+        bench.engines[0].answersUsers = true
+        bench.run(1000)
+        let start = bench.second
+        bench.engines[0].answersUsers = false
+        bench.set("router", .losesRequests)
+        bench.run(60)
+        let since = try #require(bench.failing["router"]).since.millisecondsSinceEpoch / 1000
+        #expect((start - 15...start).contains(Int(since)))
+    }
+
     @Test func `a model with random weights is compared with its first answers`() {
         var bench = CanaryBench(pair)
         for index in pair.indices { bench.engines[index].hasRandomWeights = true }
