@@ -44,8 +44,9 @@ public struct LogExplanation: Sendable {
             ends.append(end(of: rank, at: reading.end))
         }
         sinceWork = sinceWork.withoutSurvived.filter { $0.role != .noise }
-        // Without a crash, an error that the engine has survived may still explain failed requests.
-        let suspects = sinceWork.contains(where: Self.showsCrash) ? sinceWork : found
+        // An error that the engine has survived explains no crash. Without one, it may explain failed requests.
+        let withoutSurvivedCrashes = found.filter { !Self.showsCrash($0) }
+        let suspects = sinceWork.contains(where: Self.showsCrash) ? sinceWork : withoutSurvivedCrashes
         // A log without an error may just stop, while its process waits.
         ends.removeAll { end in !suspects.contains { $0.rank == end.rank && $0.role != .hint } }
         let hint = suspects.filter { $0.role == .hint }.max { Self.weight($0) < Self.weight($1) }

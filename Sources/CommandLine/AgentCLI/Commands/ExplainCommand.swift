@@ -90,7 +90,8 @@ extension LogExplanation {
                 lines.append("Lines that mention an error: \(mentions.count). The last ones:")
                 lines += mentions.suffix(5).map { "  | \($0.printable)" }
             }
-            return (lines + endings.flatMap { $1.sentences(about: isOne ? "The log" : $0) }).text
+            lines += endings.flatMap { $1.sentences(about: isOne ? "The log" : $0) }
+            return (lines + otherErrors(isOne: isOne, screen: screen)).text
         }
         let known = ClusterStatus.Diagnosis(first)
         let place = [
@@ -100,20 +101,24 @@ extension LogExplanation {
         let title = "\(screen.styled(known.title, .bad)) (\(known.kind))"
         var lines = ["What failed first: \(place.isEmpty ? "" : "\(place): ")\(title)"]
         lines += known.evidence + [known.whySentence, "What to do: \(known.remedy)."]
-        if !others.isEmpty {
-            lines += ["", screen.styled("OTHER ERRORS IN THE LOG", .heading)]
+        lines += otherErrors(isOne: isOne, screen: screen)
+        if consequences > 0, known.role != .consequence {
+            let verb = consequences == 1 ? "follows" : "follow"
+            lines += ["", "\(counted(consequences, "more line")) only \(verb) from this failure."]
         }
+        return lines.text
+    }
+
+    private func otherErrors(isOne: Bool, screen: Screen) -> [String] {
+        guard !others.isEmpty else { return [] }
+        var lines = ["", screen.styled("OTHER ERRORS IN THE LOG", .heading)]
         for other in others {
             let (kind, count) = (other.finding.known, other.finding.count)
             lines.append(
                 "\(isOne ? "" : "\(other.node): ")\(kind.title) (\(kind.id))" + (count > 1 ? ", \(count) times" : ""))
             lines.append("  | \(other.finding.line.printable)")
         }
-        if consequences > 0, known.role != .consequence {
-            let verb = consequences == 1 ? "follows" : "follow"
-            lines += ["", "\(counted(consequences, "more line")) only \(verb) from this failure."]
-        }
-        return lines.text
+        return lines
     }
 
     fileprivate struct Document: Encodable {

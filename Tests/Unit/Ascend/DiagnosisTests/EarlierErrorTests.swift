@@ -80,6 +80,13 @@ private func explained(_ logs: [String]...) throws -> FailureDiagnosis {
         #expect(try explained([old], rest).kind == kind)
     }
 
+    @Test func `a survived error is only mentioned if the log does not show why it ends`() {
+        let error = line("05:00", "RuntimeError: NPU out of memory. Tried to allocate 2.00 GiB")
+        let explanation = LogExplanation([("0", bytes([ready("01:00"), error, batch("20:00"), "Killed"]))])
+        #expect(explanation.first == nil)
+        #expect(explanation.others.map(\.finding.line) == [error])
+    }
+
     @Test func `an engine can die of an error that it has survived before`() throws {
         let again = cann("05:30", "ret=107030")
         #expect(try explained([old, batch("05:20"), again, crash("05:31", "x")]).line == again)
