@@ -19,6 +19,8 @@ final class ForwardFabric {
     private var isClosed = false
     private var lastTag: UInt32 = 0
     private var waiting: [UInt32: (count: Int, completion: Completion)] = [:]
+    /// The work that has met `isWedged`. It holds its requests open, because a dropped one would get an error.
+    private var stuck: [Completion] = []
 
     init(
         _ shape: WorldShape, nodeRank: Int, marksAnswers: Bool, schedulers: Gate,
@@ -31,8 +33,12 @@ final class ForwardFabric {
         marks = shape.marks.map { marksAnswers ? $0 : 0 }
     }
 
-    /// Forgets the work that waits for other nodes. It holds the requests, and they hold this fabric.
-    func close() { (isClosed, waiting) = (true, [:]) }
+    /// Forgets the work that waits. It holds the requests, and they hold this fabric.
+    func close() {
+        isClosed = true
+        waiting = [:]
+        stuck = []
+    }
 
     /// A collective operation without work. `completion` is called when all nodes have taken part.
     func synchronize(completion: @escaping () -> Void) {
@@ -87,7 +93,7 @@ final class ForwardFabric {
     }
 
     private func compute(_ kind: RankFrame.Kind, _ work: [DeviceWork], completion: @escaping Completion) {
-        guard !isWedged else { return }
+        guard !isWedged else { return stuck.append(completion) }
         guard schedulers.isOpen else {
             return schedulers.pass { [weak self] in
                 self?.compute(kind, work, completion: completion)

@@ -85,6 +85,17 @@ import Testing
         #expect(deployment.exits.isEmpty)
     }
 
+    @Test func `a hung engine on one node gives no answer, and no error`() throws {
+        let deployment = try LiveDeployment(subnet: 37)
+        let host = deployment.host(1)
+        try deployment.launch(Published.mixed([host], rank: 0).with("--nnodes", "1").with("--tp-size", "16"))
+        deployment.waitUntilReady(1)
+        _ = deployment.post(host, 6688, "/rehearsal/fault", ["fault": "wedge"])
+        let request = HTTPClientRequest.json(
+            .post, "http://\(host):6688/generate", ["text": "a b"], timeout: .milliseconds(500))
+        #expect(deployment.send(request).status.code == 0)
+    }
+
     /// Otherwise the leader's test requests take the engine for busy, and do not count their failures.
     @Test func `a health check is no running request`() throws {
         let deployment = try LiveDeployment(subnet: 39)
