@@ -236,7 +236,8 @@ final class FleetRun {
             guard waits else { return console.warn(["\(runs) \(advice)"]) }
             throw CommandFailure(runs, whatToDo: advice, exitCode: .notReady)
         }
-        console.out("\(runs) End it when you are ready: \(ScriptWatch.rule).")
+        console.out("\(runs) Busy dies and ports count as its own, so check that no other program holds one.")
+        console.out("End it when you are ready: \(ScriptWatch.rule).")
         while waits, currentInstant() < deadline, try !busy().isEmpty {
             sleep(5)
         }
