@@ -109,7 +109,7 @@ class ServingCluster(NodesTest):
         before = self.everywhere(INSTALLED)
         self.fail_start(self.nodes[3], "grep -q agent-4-linux /usr/local/bin/glm-agent", "exec sleep 600")
         self.glm("upgrade", "-y", "--timeout", "30s", self.archive("4"), code=1,
-                 says=["node-3: done", "node-4 did not come back", "node-1: has its old files again"])
+                 says=["node-3: done", "node-4 was not healthy in time", "node-1: has its old files again"])
         self.assertEqual(self.everywhere(INSTALLED), before)
         for node in self.nodes:
             node.sh(f"cmp /proc/{node.agent()}/exe /usr/local/bin/glm-agent")

@@ -51,7 +51,8 @@ final class FleetLock {
         let lost = holds.filter(\.job.hasEnded).map(\.node.name)
         guard lost.count * 2 > holds.count else { return }
         throw CommandFailure(
-            "this command has lost its lock on \(lost.joined(separator: ", "))", whatToDo: "Run it again to continue.")
+            "this command was interrupted, or has lost its lock on \(lost.joined(separator: ", "))",
+            whatToDo: "Some nodes may have the change already. Run the command again to continue.")
     }
 
     static func refusal(holder: String, on node: String) -> CommandFailure {

@@ -138,7 +138,10 @@ final class FleetUpdate {
     private func failure(of job: ShellJob) throws -> CommandFailure {
         try invocation.lock.check()
         console.complain(try job.complaint())
-        let advice = "Read `journalctl -u glm-agent` there. Then run this command again."
+        let advice = """
+            Read `journalctl -u glm-agent` there. A group that fails meanwhile can cause this too: \
+            `glm-agent why` shows that. Then run this command again.
+            """
         guard job.wait() == .exited(code: 10) else {
             let what =
                 job.wait() == .exited(code: 11)
@@ -151,7 +154,7 @@ final class FleetUpdate {
         if !rollbackCalls.isEmpty, targets.contains(where: \.change.replacesKey) {
             return CommandFailure(
                 """
-                the agent of \(job.subject) did not come back. \
+                \(job.subject) was not healthy in time. \
                 The nodes before it keep the new files, because these have the new API key
                 """,
                 whatToDo: advice)
@@ -161,7 +164,7 @@ final class FleetUpdate {
             console.out("\(host.name): has its old files again")
         }
         return CommandFailure(
-            "the agent of \(job.subject) did not come back, so the change was rolled back", whatToDo: advice)
+            "\(job.subject) was not healthy in time, so the change was rolled back", whatToDo: advice)
     }
 
     func removeStages() {
