@@ -8,6 +8,7 @@ nothing that it has said is taken back.
 
 import collections
 import itertools
+import re
 
 PARTS = ("detect", "stop", "start", "ready")
 TIMES = ("failed_at", "detected_at", "stopped_at", "launched_at", "ready_at")
@@ -17,6 +18,8 @@ MAY_CHANGE = ("epoch", "failure", "die", "seconds", "total_seconds")
 # The rounding error of a sum of four parts in milliseconds, and the margin between the start of a round and its
 # fault.
 ROUNDING_SECONDS, MARGIN_SECONDS = 0.005, 1
+# A failure that the tests find begins at their last pass. Under traffic, they are two `canary_interval`s apart.
+TEST_PAUSE_SECONDS = 20
 
 
 def key(record):
@@ -101,6 +104,9 @@ class RestartHistory:
                     if event["kind"] == "elected"}
         placed = {(name, node, rank) for groups in history.plans.known.values()
                   for name, *_, ranks in groups for rank, node, _ in ranks}
+        # A plan may be replaced between two looks of the observer. Its event remains.
+        events = " ".join(event["text"] for event in history.events.known.values() if event["kind"] == "planned")
+        epochs = history.plans.known.keys() | set(map(int, re.findall(r"plan of epoch (\d+)", events)))
         for record in self.records.values():
             asker, place = record["asked_by"], (record["group"], record["node"], record["rank"])
             if not record["why"] or record["cause"] not in CAUSES:
@@ -111,7 +117,7 @@ class RestartHistory:
                 yield f"{text(record)}: asked for by {asker}"
             elif record["cause"] == "failure" and place not in placed:
                 yield f"{text(record)}: no plan has rank {record['rank']} on {record['node']}"
-            elif record["epoch"] not in history.plans.known:
+            elif record["epoch"] not in epochs:
                 yield f"{text(record)}: no plan has the epoch {record['epoch']}"
             else:
                 yield None
@@ -174,6 +180,8 @@ class RestartHistory:
         total = record["total_seconds"]
         if abs(sum(seconds[part] or 0 for part in PARTS) - total) > ROUNDING_SECONDS:
             return f"{text(record)}: {seconds} is not {total} s"
+        if "test requests" in record["why"]:
+            longest += TEST_PAUSE_SECONDS
         if total > longest + MARGIN_SECONDS:
             return f"{text(record)}: {total} s, in a fault of {longest:.1f} s"
         return None
