@@ -53,9 +53,12 @@ def record():
         sys.exit(f"{release} exists. The record of a release never changes.")
     with Cluster(Loopback(1), directory=SITE) as cluster:
         start(cluster, [["rehearse", "--spares", "1", "--dir", SITE]])
+        # The rehearsal ends if a drill disturbs its first request.
+        wait_for("the first answer", lambda: "the answer is the known one" in (SITE / "agents.log").read_text())
         changed = SITE / "changed.yaml"
         changed.write_text((SITE / "node-1/agent.yaml").read_text().replace("LOAD_SECONDS: 1", "LOAD_SECONDS: 0.5"))
-        for words in [f"apply {changed} --yes", *ORDERS, "wait ready"]:
+        # The change comes last. With the drill and the power failure in its trial, it would be rolled back.
+        for words in [*ORDERS, f"apply {changed} --yes", "wait ready"]:
             cluster.glm(*words.split())
         told = answers(cluster)
         # The copy is what a power failure leaves.
