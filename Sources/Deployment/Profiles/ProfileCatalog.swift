@@ -39,6 +39,8 @@ public enum ProfileCatalog {
         PackageResources.glm_5_3_w8a8_8p_yaml,
         PackageResources.glm_5_3_w8a8_16p_yaml,
         PackageResources.glm_5_3_w8a8_1p1d_32p_yaml,
+        PackageResources.glm_5_3_flash_w8a8_8p_yaml,
+        PackageResources.glm_5_3_flash_w8a8_1p1d_16p_yaml,
     ].map { (bytes: [UInt8]) in String(decoding: bytes, as: UTF8.self) }
 
     private static let bases: KeyValuePairs<String, [UInt8]> = [

@@ -68,7 +68,7 @@ def faults():
     for row in json.loads(agent("profiles", "--json").stdout)["profiles"]:
         profile = row["name"]
         written = render(profile)
-        # The profiles of GLM-5.2 and GLM-5.3 come from `profiles import`, which compares them with their pages itself.
+        # The profiles of the later models come from `profiles import`, which compares them with their pages itself.
         is_by_hand = row["model"] == "GLM-5.1"
         if is_by_hand and row["current"] and digest(written) != DIGESTS.get(profile):
             yield f"{profile} differs from its page"

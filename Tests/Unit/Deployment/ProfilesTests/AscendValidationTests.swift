@@ -54,7 +54,10 @@ import YAML
             }
             #expect(own.map(\.name) == ["HCCL_IF_IP"])
         }
-        #expect(profile.groupShapes.allSatisfy { $0.hcclPorts == [60000...60031] })
+        let expected: Set<ClosedRange<Int>> =
+            name == "glm-5.3-flash-w8a8-1p1d-16p" ? [61000...61031, 61010...61041] : [60000...60031]
+        let ports = Set(profile.groupShapes.flatMap { $0.hcclPorts })
+        #expect(ports == expected)
     }
 
     @Test func `the ports of HCCL are read from the environment`() throws {
