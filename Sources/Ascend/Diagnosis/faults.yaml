@@ -1786,7 +1786,7 @@ router-no-worker:
   role: hint
   meaning: >-
     the workers of a role are missing or fail their health checks, or the router has opened their circuit breakers after
-    failed requests. Requests with status 400 can open them too
+    failed requests. If the breakers are on, requests with status 400 can open them too
   remedy: >-
     see whether the groups serve (`glm-agent status`). If they do, read the lines before it, and restart the router if
     its circuits stay open

@@ -1,5 +1,5 @@
-// Everything that is needed to start one shard. Nothing is added or removed later, so `render` prints exactly what
-// runs.
+// Everything that is needed to start one shard. `render` prints it. `LaunchPreparation` has the few changes that only
+// an agent makes.
 
 public import Base
 public import Profiles

@@ -45,6 +45,8 @@ struct LaunchPreparation {
 
         var profile = deployment.profile.withPorts(of: group)
         if let router = routerCommand(in: software) { profile = try profile.withRouter(router) }
+        // The rehearsal router has no breaker.
+        if isRouter, !isRehearsal { profile = profile.withoutBreaker }
         var spec = try LaunchSpec.make(
             profile: profile, modelPath: deployment.modelPath, group: group, rank: shard.rank,
             interface: interface, sglang: software.dialect, workers: instance.workers)

@@ -166,6 +166,19 @@ class Steps:
         if error := self._stream.result().error:
             raise LabError(f"the long stream has failed: {error}")
 
+    def refused_requests(self, users, count):
+        """Each of these further users sends so many requests that the engine refuses, five a second."""
+        def send(_):
+            codes = set()
+            for _ in range(int(count)):
+                body = Question(tokens=2_000_000).body() | {"stream": False}
+                codes.add(ask(f"{self.service.url}/v1/chat/completions", body)[0])
+                time.sleep(0.2)
+            return codes
+        if (codes := set().union(*at_once(send, range(int(users))))) != {400}:
+            raise LabError(f"the refused requests got the statuses {codes}, "
+                           f"and {len(self.client.errors())} of {len(self.client.chats)} sound chats failed")
+
     # Healthy waits of real SGLang. Each step lasts as long as its wait.
 
     def streams(self, words, *tokens):

@@ -22,6 +22,8 @@ public struct RouterProgram: Sendable {
     public let hasFixedWorkers: Bool
     /// The arguments that it gets behind an `endpoint`.
     let endpointArguments: [Argument]
+    /// The arguments with which only the agent takes a worker out.
+    fileprivate let argumentsWithoutBreaker: [Argument]
     private let rules: [DialectRule]
     private let defaults: [Default]
     /// The warning for each argument with its value.
@@ -29,12 +31,13 @@ public struct RouterProgram: Sendable {
 
     init(_ name: String, _ reader: YAMLReader) {
         let fields = reader.fields([
-            "is_module", "has_fixed_workers", "behind_endpoint", "changes", "defaults", "warnings",
+            "is_module", "has_fixed_workers", "behind_endpoint", "without_breaker", "changes", "defaults", "warnings",
         ])
         self.name = name
         isModule = fields?["is_module"]?.boolean() ?? false
         hasFixedWorkers = fields?["has_fixed_workers"]?.boolean() ?? false
         endpointArguments = Argument.list(fields?["behind_endpoint"]?.words ?? [])
+        argumentsWithoutBreaker = Argument.list(fields?["without_breaker"]?.words ?? [])
         rules = DialectRule.list(fields?["changes"], of: name)
         defaults = (fields?["defaults"]?.list(of: "defaults") ?? []).map {
             let fields = $0.fields(["add", "with", "without"])
@@ -102,6 +105,18 @@ extension Profile {
         profile.router?.arguments = translated.arguments
         profile.router?.translations = translated.translations
         profile.deviations.removeAll { $0.place.role == .router }
+        return profile
+    }
+
+    /// This profile with a router whose circuit breaker is off, unless the operator has set the breaker.
+    ///
+    /// Only a launch uses it. A rendered script has no agent, so it needs the breaker.
+    public var withoutBreaker: Profile {
+        guard let router, let program = RouterProgram(command: router.command) else { return self }
+        let own = router.arguments.filter { !program.endpointArguments.contains($0) }
+        guard !own.contains(where: { $0.flag.hasPrefix("--cb-") }) else { return self }
+        var profile = self
+        profile.router?.arguments += program.argumentsWithoutBreaker.filter { router.arguments.named([$0.flag]) == nil }
         return profile
     }
 

@@ -29,6 +29,28 @@ import Testing
         #expect(profile.routerWarnings.isEmpty != words(profile).contains("cache_aware"))
     }
 
+    @Test(arguments: [
+        ("", false, " --disable-circuit-breaker --retry-max-retries 8 --retry-initial-backoff-ms 200"),
+        ("", true, " --disable-circuit-breaker"),
+        ("--retry-max-retries: 3", false, " --disable-circuit-breaker --retry-initial-backoff-ms 200"),
+        ("--disable-circuit-breaker: true", true, ""),
+        ("--cb-failure-threshold: 10", false, ""),
+        ("--cb-timeout-duration-secs: 9", true, ""),
+    ])
+    func `the breaker is off unless the operator sets it`(own: String, hasEndpoint: Bool, added: String) throws {
+        let written = try ProfileCatalog.profile(named: ProfileCatalog.names[0])
+            .applying(ProfileOverrides("router: {arguments: {\(own)}}", file: "o"))
+        let profile = hasEndpoint ? written.withEndpointArguments : written
+        #expect(words(profile.withoutBreaker) == words(profile) + added)
+    }
+
+    @Test func `the installed router decides about the breaker`() throws {
+        let profile = try translated("")
+        #expect(profile.withoutBreaker == profile)
+        let older = try profile.withRouter(["python", "-m", "sglang_router.launch_router"])
+        #expect(words(older.withoutBreaker).contains("--disable-circuit-breaker"))
+    }
+
     @Test func `a router never starts without the authentication that its profile wants`() {
         #expect(throws: DialectRefusal.self) { try translated("--api-key: secret") }
     }
