@@ -139,7 +139,7 @@ let agent = join(
     module(
         "Storage", in: "Agent", ["Base", "CBOR", "EventLoop", "Consensus", "WireProtocol"],
         tests: ["StorageTestHelper"]),
-    module("Host", in: "Agent", ["Base", "EventLoop", "CSystem", "Ascend"], tests: ["PretendNode"]),
+    module("Host", in: "Agent", ["Base", "EventLoop", "CSystem", "Ascend"], tests: ["PretendNode"], embedsFiles: true),
     module(
         "Engines", in: "Agent",
         [
@@ -221,8 +221,8 @@ let tests: [Target] = [
     .executableTarget(
         name: "EnginesTestHelper", dependencies: ["Engines", "CSystem"],
         path: "Tests/Support/EnginesTestHelper", swiftSettings: strict),
-    // Everything that reads foreign bytes, for the fuzzers.
-    .target(name: "Fuzz", dependencies: fuzzed, path: "Tests/System/Fuzz", exclude: ["run"], swiftSettings: whole),
+    // Everything that reads foreign bytes, for the fuzzers. A release build has no `@testable`, and omits test targets.
+    .testTarget(name: "Fuzz", dependencies: fuzzed, path: "Tests/System/Fuzz", exclude: ["run"], swiftSettings: whole),
     .testTarget(
         name: "FuzzTests", dependencies: ["Fuzz"] + fuzzed, path: "Tests/System/FuzzTests", swiftSettings: oneBatch),
     // A directory that looks like a node with NPUs.

@@ -19,6 +19,8 @@ public struct InstalledSoftware: Codable, Hashable, Sendable {
     public var memfabric: Fact<String>?
     /// True if the last preflight has shown that `--enable-metrics` breaks `/v1/loads`. Only a launch asks for this.
     public var breaksWithMetrics: Bool?
+    /// What the version says against the profiles of the deployment. Only an examination asks for this.
+    public var misfits: [Misfit]?
 
     public init(sglang: Fact<String>? = nil, router: Fact<[String]>? = nil, memfabric: Fact<String>? = nil) {
         self.memfabric = memfabric
@@ -101,6 +103,7 @@ extension Checker {
             if let doubt = software.doubt {
                 report(.unknown, node, doubt, remedy: "if SGLang rejects an argument, correct it in `overrides`")
             }
+            for misfit in software.misfits ?? [] { report(misfit) }
             for (version, text) in InstalledSoftware.blindSpots {
                 guard let installed = software.version, let first = Version(version), installed < first
                 else { continue }
@@ -116,6 +119,9 @@ extension Checker {
         }
         checkInstalledMemFabric()
     }
+
+    /// The finding names no node, because another node would not help.
+    mutating func report(_ misfit: Misfit) { report(.risk, nil, misfit.evidence, remedy: misfit.remedy) }
 
     /// Part of check 7. A MemFabric that shares a store and one that does not never find each other.
     private mutating func checkInstalledMemFabric() {

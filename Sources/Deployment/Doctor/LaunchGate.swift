@@ -75,6 +75,12 @@ extension ClusterExamination {
 }
 
 extension [GateFinding] {
+    /// The risks that lie in the software of a whole group, such as a misfit. Each sentence has its remedy.
+    public var softwareRisks: [String] {
+        filter { $0.effect == .risk && $0.check == .versions && $0.node == nil }
+            .map { "\($0.text); \($0.remedy)".printable }.uniqued
+    }
+
     /// The errors and risks of one node, errors first. What all the nodes have says nothing against one of them, except
     /// a fault of a die.
     public func against(_ node: NodeID, among nodes: [NodeID]) -> [GateFinding] {

@@ -2,6 +2,7 @@
 
 public import Ascend
 import Base
+public import Profiles
 
 /// The result for one command, from the node's own Python.
 public struct ReadCommand: Codable, Hashable, Sendable {
@@ -11,6 +12,8 @@ public struct ReadCommand: Codable, Hashable, Sendable {
     public let faults: Fact<[SoftwareFault]>
     /// Zero unless an earlier result was used again.
     public let ageSeconds: Int
+    /// What the step `resolution` has found. It is not in `faults`, because 2.1.0 cannot read that step.
+    public var misfits: [Misfit]?
 
     public init(_ shard: String, _ faults: Fact<[SoftwareFault]>, ageSeconds: Int = 0) {
         self.shard = shard
@@ -26,6 +29,7 @@ extension Checker {
             let node = preflight.node
             let hasDefects = answered.contains { $0.node == node && !$0.found.defects.isEmpty }
             for command in known(preflight.fact, on: node) ?? [] {
+                for misfit in command.misfits ?? [] { report(misfit) }
                 for fault in known(command.faults, on: node) ?? []
                 where !hasDefects || ![.configuration, .tokenizer].contains(fault.step) {
                     // Only rank 0 sends the warm-up request.
@@ -86,6 +90,7 @@ extension SoftwareFault.Step {
                 .error, "the warm-up request of SGLang to itself fails at the proxy",
                 "add http_proxy and HTTP_PROXY to `unset` of the profile, or the nodes to no_proxy"
             )
+        case .resolution: (.warning, "the command of \(shard) may not fit this SGLang", "use another image")
         case .skipped: (.unknown, "the preflight left out a step", "")
         }
     }

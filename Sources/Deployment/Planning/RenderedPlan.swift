@@ -24,8 +24,11 @@ public struct RenderedPlan: Encodable, Sendable {
     /// Warnings for the operator, one sentence each.
     public let warnings: [String]
 
+    /// Why the profile does not fit the given version. It is also among the `warnings`.
+    private let misfit: String?
+
     enum CodingKeys: CodingKey {
-        case profile, topology, shards, router, benchmark, deviations, translations, warnings
+        case profile, topology, shards, router, benchmark, deviations, translations, warnings, misfit
     }
 
     /// Renders a plan.
@@ -52,6 +55,7 @@ public struct RenderedPlan: Encodable, Sendable {
                     workers: plan.workers)
             }
         }
+        misfit = sglang.flatMap(profile.obstacle)
         warnings =
             [sglang.flatMap(profile.dialectWarning)].compactMap { $0 } + profile.portWarnings
             + profile.routerWarnings

@@ -12,6 +12,8 @@ import Supervision
 /// The part of the agreed deployment that concerns one host.
 public struct HostPlan: Sendable {
     public let engine: EngineKind
+    /// The profile in force, and then its fallbacks.
+    public var profiles: [Profile] = []
     /// The directory of the weights.
     public let modelPath: String
     /// The Python interpreter of the engines.
@@ -74,7 +76,7 @@ struct HostPlanner {
         let isSpare = own.isEmpty
         let engines = isSpare ? plannedShards(of: oneOfEachRole, as: .master, dialect: dialect).map(\.spec) : own
         return HostPlan(
-            engine: deployment.engine, modelPath: deployment.modelPath,
+            engine: deployment.engine, profiles: deployment.profiles, modelPath: deployment.modelPath,
             python: deployment.profile.command.first ?? "python3",
             sources: deployment.profile.source,
             shards: shards,

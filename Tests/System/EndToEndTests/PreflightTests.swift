@@ -15,6 +15,7 @@ extension EndToEnd {
             defer { try? Files.removeTree(directory) }
             let python = try StandInPython(in: "\(directory)/python")
             try python.setRefusal("error: unrecognized arguments: --moe-dense-tp")
+            try python.setMisfit("a feature is off")
             var settings = ClusterSettings()
             settings.topology = .mixed
             settings.engine = "sglang"
@@ -40,6 +41,7 @@ extension EndToEnd {
                 ])
                 _ = try command.exitCode()
                 #expect(!command.output.contains("SGLang refuses"), "\(command.output)")
+                #expect(command.output.contains("may not fit the installed SGLang: a feature is off"))
                 _ = try cluster.waitUntilReady()
                 for host in hosts {
                     #expect(try text(host, "vm/swappiness") == "0")

@@ -36,7 +36,14 @@ final class Preflights {
                 if let refusal = shard.refusal {
                     return done(ReadCommand(shard.name, .known([SoftwareFault(.command, refusal)])))
                 }
-                run(shard.spec, plan.engine) { done(ReadCommand(shard.name, $0, ageSeconds: $1)) }
+                run(shard.spec, plan.engine) { faults, age in
+                    let others = faults.map { $0.filter { $0.step != .resolution } }
+                    var command = ReadCommand(shard.name, others, ageSeconds: age)
+                    command.misfits = faults.value?.filter { $0.step == .resolution }.compactMap {
+                        plan.profiles.first?.misfit(found: $0.text)
+                    }
+                    done(command)
+                }
             }, then: completion)
     }
 

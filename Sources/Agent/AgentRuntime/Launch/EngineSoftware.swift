@@ -107,6 +107,7 @@ final class EngineSoftware {
         } then: { (found: [InstalledSoftware]) in
             var software = found.first { $0.sglang != nil } ?? InstalledSoftware()
             software.router = found.compactMap(\.router).first
+            software.misfits = software.version.map { version in plan.profiles.compactMap { $0.misfit(with: version) } }
             completion(software)
         }
     }
@@ -207,7 +208,14 @@ final class EngineSoftware {
     /// Tries the command of an engine in the environment of its launch.
     func preflight(_ spec: LaunchSpec, _ engine: EngineKind, completion: @escaping (Fact<[SoftwareFault]>) -> Void) {
         let (finder, source) = launchFinder(spec, engine)
-        finder.preflight(spec.words.open, source: source, within: Self.importLimit, completion: completion)
+        var tried = Fact<[SoftwareFault]>.known([])
+        var resolved: [SoftwareFault] = []
+        let join = Join()
+        let words = spec.words.open
+        finder.preflight(words, source: source, within: Self.importLimit, completion: join.awaiting { tried = $0 })
+        finder.resolve(words, source: source, within: Self.importLimit, completion: join.awaiting { resolved = $0 })
+        // After an error, the resolution would only repeat it.
+        join.then { completion(tried.map { $0.contains(where: \.step.blocksLaunch) ? $0 : $0 + resolved }) }
     }
 
     /// Runs Python with all variables of a launch, after the scripts that are returned with it.

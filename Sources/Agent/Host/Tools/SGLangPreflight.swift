@@ -24,6 +24,23 @@ extension SGLangFinder {
         }
     }
 
+    /// Runs resolution.py for an engine's command. It replaces the vendor's modules, so it needs its own process.
+    public func resolve(
+        _ argv: [String], source: [String], within limit: Duration, completion: @escaping ([SoftwareFault]) -> Void
+    ) {
+        guard let python = argv.first, argv.dropFirst().starts(with: Self.module) else {
+            return runner.loop.soon { completion([]) }
+        }
+        let program = String(decoding: PackageResources.resolution_py, as: UTF8.self)
+        run([python, "-c", program] + argv.dropFirst(3), source, limit) { result in
+            let fact: Fact<[SoftwareFault]> = Self.fact(result, "the resolution of the arguments")
+            switch fact {
+            case .known(let faults): completion(faults)
+            case .unknown(let gap): completion([SoftwareFault(.skipped, "\(gap)")])
+            }
+        }
+    }
+
     /// Asks SGLang's parser for all its flags, each with its allowed values.
     public func findFlags(
         python: String, source: [String], within limit: Duration,

@@ -40,6 +40,8 @@ public struct FileDefect: Error, Codable, Hashable, Sendable {
 public struct SoftwareFault: Codable, Hashable, Sendable {
     public enum Step: String, Codable, Hashable, Sendable {
         case python, torch, sglang, command, configuration, tokenizer, triton, atb, metrics, proxy
+        /// SGLang resolves and checks its arguments, with a stand-in for the device.
+        case resolution
         /// A step could not be tried.
         case skipped
     }

@@ -172,6 +172,11 @@ extension Invocation {
     /// Checks on a node what a deployment needs there.
     func checkNeeds(of file: DeploymentFile) throws {
         let (new, status) = (file.deployment, try control.status())
+        let state = try control.state()
+        // Another image may have another version. The launch gate then tells.
+        for version in state.running.compactMap(\.sglang).uniqued where new.engine == state.deployment?.engine {
+            console.warn(new.profiles.compactMap { $0.misfit(with: version)?.text })
+        }
         if control.isLocal {
             do throws(PlainError) { _ = try new.profile.clientKey() } catch {
                 console.warn(["api_key_file: a router cannot start without its key: \(error)"])

@@ -75,7 +75,9 @@ struct FleetDoctor {
     /// - Returns: whether something would still block it after the end of the scripts.
     @discardableResult func showObstacles(hasPreflight: Bool) throws -> Bool {
         guard examination.hasGate else { return false }
-        let obstacles = examination.obstacles(in: try examine(hasPreflight: hasPreflight))
+        let found = try examine(hasPreflight: hasPreflight)
+        invocation.console.warn(found.gate(accepting: []).softwareRisks)
+        let obstacles = examination.obstacles(in: found)
         let view = ObstacleView(obstacles: obstacles, path: file.path, hasPreflight: hasPreflight)
         invocation.console.show(view.text)
         return !obstacles.allSatisfy(\.mayEndWithEngine)

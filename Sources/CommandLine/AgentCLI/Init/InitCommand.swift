@@ -77,6 +77,14 @@ extension Invocation {
     private func chooseProfile(_ advice: ProfileAdvice, nodes: Int) throws -> Profile {
         let fitting = advice.profiles(for: nodes)
         if !arguments.has(.publishedProfile) {
+            let misfits = advice.misfits(for: nodes)
+            if !misfits.isEmpty { console.show(misfits.text) }
+            guard !fitting.isEmpty || misfits.isEmpty else {
+                throw CommandFailure(
+                    "no published profile for these weights fits the installed SGLang",
+                    whatToDo: "Install a version of the list. If your SGLang is patched, choose with --profile.",
+                    exitCode: .usage)
+            }
             guard !fitting.isEmpty else {
                 throw CommandFailure(
                     "no published profile for these weights fits on \(counted(nodes, "node"))",
@@ -141,6 +149,16 @@ private struct NewFile {
 
     static let keylessWarning = "The service demands no key. Whoever reaches it can use it."
 
+    private var commonModelName: String? {
+        guard let fallback, fallback.servedModel != profile.servedModel else { return nil }
+        return """
+            overrides:
+              arguments:
+                # The fallback must answer to the same name.
+                --served-model-name: \(profile.servedModel.json.compact)
+            """
+    }
+
     var text: String {
         let lines: [String?] =
             [
@@ -152,7 +170,7 @@ private struct NewFile {
             ]
             + nodes + [
                 "secret_file: secret", "profile: \(profile.name)",
-                fallback.map { "fallback: [\($0.name)]" }, "model_path: \(model)",
+                fallback.map { "fallback: [\($0.name)]" }, commonModelName, "model_path: \(model)",
                 engine.map { "engine: \($0)" }, "endpoint: \(endpoint)",
                 demandsKey ? "api_key_file: api-key" : "# \(Self.keylessWarning)",
                 "host_tuning: apply", "firewall: \(firewall)",

@@ -9,6 +9,7 @@ struct ProfileAdvice {
 
     /// GLM-5.2 has introduced layers that share an indexer. We know no mark that tells GLM-5.3 from it.
     private static let modelWithoutSharedIndexer = "GLM-5.1"
+    private static let flashModel = "GLM-5.3-Flash"
 
     /// Weights in W4A8 also have layers in W8A8.
     private var quantization: String? {
@@ -26,15 +27,22 @@ struct ProfileAdvice {
         return candidates.map(\.model).uniqued
     }
 
+    private var isConfigurationRead: Bool { facts.marks?.isDisjoint(with: [.glm5, .flash]) == false }
+
     private func fitsConfiguration(_ profile: Profile) -> Bool {
-        guard let marks = facts.marks, marks.contains(.glm5) else { return true }
+        guard let marks = facts.marks, isConfigurationRead else { return true }
+        if marks.contains(.flash) || profile.model == Self.flashModel {
+            return marks.contains(.flash) && profile.model == Self.flashModel
+        }
         let sharesIndexer = profile.model != Self.modelWithoutSharedIndexer
         return marks.contains(.sharedIndexer) == sharesIndexer
     }
 
     private func fitsPath(_ profile: Profile) -> Bool {
         func plain(_ text: String) -> String { text.lowercased().filter { !"-_".contains($0) } }
-        return plain(modelPath).contains(plain(profile.model))
+        let named = ProfileCatalog.published.map(\.model).filter { plain(modelPath).contains(plain($0)) }
+        // The name of one model may begin with that of another.
+        return named.contains(profile.model) && !named.contains { $0.hasPrefix(profile.model + "-") }
     }
 
     private func fitsQuantization(_ profile: Profile) -> Bool {
@@ -42,17 +50,24 @@ struct ProfileAdvice {
         return profile.quantization?.hasPrefix(quantization) == true
     }
 
-    /// The best comes first: the one with the fewest doubts, then the oldest model, the newest page, and the most
-    /// nodes. A page ends with its general profile.
-    func profiles(for nodes: Int) -> [Profile] {
+    /// The profiles that fit the weights, the number of nodes, and SGLang.
+    func profiles(for nodes: Int) -> [Profile] { candidates(for: nodes).filter { obstacle(to: $0) == nil } }
+
+    private func obstacle(to profile: Profile) -> String? {
+        facts.versions.compactMap(profile.obstacle(in:)).first
+    }
+
+    /// The best comes first: the one with the right quantization, then the oldest model, separate prefill and
+    /// decode, the newest page, and the most nodes. A page ends with its general profile.
+    private func candidates(for nodes: Int) -> [Profile] {
         let models = models
         let fitting = ProfileCatalog.published.reversed().filter {
             models.contains($0.model) && $0.nodesNeeded <= nodes
         }
         return fitting.sorted { one, other in
-            let more = doubts(about: one).count - doubts(about: other).count
-            if more != 0 { return more < 0 }
+            if fitsQuantization(one) != fitsQuantization(other) { return fitsQuantization(one) }
             if one.model != other.model { return one.model < other.model }
+            if one.roles.count != other.roles.count { return one.roles.count > other.roles.count }
             let dates = [one, other].map { $0.published?.date ?? "" }
             if dates[0] != dates[1] { return dates[0] > dates[1] }
             return one.nodesNeeded > other.nodesNeeded
@@ -64,25 +79,38 @@ struct ProfileAdvice {
         // The operator may have chosen another model than the evidence suggests.
         let advice = Self(facts: SiteFacts(versions: facts.versions), modelPath: profile.model)
         return advice.profiles(for: profile.nodesNeeded - 1).first {
-            $0.model == profile.model && $0.quantization == profile.quantization
-                && $0.servedModel == profile.servedModel && $0.role(.mixed) != nil
+            $0.model == profile.model && $0.quantization == profile.quantization && $0.role(.mixed) != nil
         }
     }
 
     // MARK: - Sentences
 
     var summary: [String] {
-        let isRead = facts.marks?.contains(.glm5) == true
         let model = models.joined(separator: " or ") + (quantization.map { ", \($0)" } ?? "")
-        let basis = isRead ? "by their files and their path" : "no config.json of GLM-5 was read"
+        let basis = isConfigurationRead ? "by their files and their path" : "no config.json of GLM-5 was read"
         return ["weights: probably \(model) (\(basis))"]
             + facts.versions.map { "SGLang: \($0)" }
             + facts.routers.map { "router: \($0.name)" }.uniqued
     }
 
+    /// The lines about the profiles that only the installed SGLang rules out.
+    func misfits(for nodes: Int) -> [String] {
+        let misfits = candidates(for: nodes).compactMap { one in obstacle(to: one).map { (profile: one, why: $0) } }
+        guard !misfits.isEmpty else { return [] }
+        return ["These profiles do not fit the installed SGLang:"]
+            + misfits.grouped(by: \.why).flatMap { why, alike in
+                ["  \(why):"] + alike.map { "    \($0.profile.name) needs \($0.profile.fittingSGLang)" }
+            }
+    }
+
     /// Why the profile may not start here.
     func doubts(about profile: Profile) -> [String] {
-        var doubts = facts.versions.compactMap(profile.obstacle(in:))
+        var doubts = facts.versions.compactMap { profile.misfit(with: $0)?.text }
+        if let version = facts.versions.first(where: { !$0.isKnownSGLang }) {
+            doubts.append(
+                "SGLang \(version) is no known release. The profile fits \(profile.fittingSGLang). "
+                    + "Run `glm-agent doctor` with the new file: it asks the installed code")
+        }
         if !models.contains(profile.model) {
             let found = models.joined(separator: " or ")
             doubts.append("the profile is for \(profile.model), but the weights look like \(found)")

@@ -12,6 +12,7 @@ struct SiteFacts {
     /// Words in the files of a model that tell which one it is.
     enum Mark: String, CaseIterable {
         case glm5 = "glm_moe_dsa"
+        case flash = "glm5_next"
         /// A value of `indexer_types`.
         case sharedIndexer = "\"shared\""
         case w4a8 = "W4A8"

@@ -24,6 +24,8 @@ struct GoalState: Hashable {
     var done = ""
     /// Whether `done` names groups that do not serve.
     var hasExceptions = false
+    /// What the operator should know during the wait.
+    var warnings: [String] = []
 }
 
 /// One pending item.

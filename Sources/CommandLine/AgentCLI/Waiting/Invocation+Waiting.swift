@@ -129,8 +129,17 @@ extension Invocation {
         let isShown = !isJSON
 
         var shown: [String] = []
+        var warnings: [String] = []
         while true {
-            follower.sees(try progress(), at: currentInstant(), wall: currentWallTime())
+            let state = try progress()
+            let new = state.warnings.filter { !warnings.contains($0) }
+            if !new.isEmpty {
+                if !shown.isEmpty { view.draw("") }
+                shown = []
+                console.warn(new)
+                warnings += new
+            }
+            follower.sees(state, at: currentInstant(), wall: currentWallTime())
             if isShown, console.isTerminal {
                 let lines = follower.lines(at: currentWallTime())
                 if lines != shown { view.draw(lines.text) }

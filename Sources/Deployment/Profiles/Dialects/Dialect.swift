@@ -187,25 +187,6 @@ extension Profile {
         return sglang.contains(version) && sglang.hasEnd
     }
 
-    /// Why the engines of this profile probably do not start with that version. Nil if no reason is known.
-    public func obstacle(in version: Version) -> String? {
-        guard version.isTagged else { return nil }
-        if let sglang, sglang.isAbove(version) {
-            return "\(name) is for SGLang \(sglang), and \(version) is older: it gets the commands "
-                + "as the profile has them"
-        }
-        let refused = SGLang.known.releases.first { $0.version == version }?.refusedOnNPU ?? []
-        for role in roles {
-            do {
-                guard let argument = try translated(role, for: version).arguments.named(refused) else { continue }
-                return "SGLang \(version) refuses \(argument.flag) on NPUs: use another version or another profile"
-            } catch {
-                return "\(error)"
-            }
-        }
-        return nil
-    }
-
     /// A warning if the translation for that version may be incomplete. Nil if it is reliable.
     public func dialectWarning(for version: Version) -> String? {
         guard version.isTagged else {
@@ -213,7 +194,7 @@ extension Profile {
                 "\(version) names no release of SGLang: the commands are shown as the profile has "
                 + "them, and each node chooses its arguments by what the installed parser accepts"
         }
-        if let obstacle = obstacle(in: version) { return obstacle }
+        if let misfit = misfit(with: version) { return misfit.text }
         guard version > .newestDialect, !isWritten(for: version) else { return nil }
         return "SGLang \(version) is newer than \(Version.newestDialect), the newest version whose "
             + "parser glm-agent knows: the translation may be incomplete"

@@ -14,12 +14,13 @@ public struct SGLang: Sendable {
         let router: String?
         /// The name of a new benchmark module.
         let benchmark: String?
-        /// The flags that only this version parses and then refuses on NPUs.
-        let refusedOnNPU: [String]
     }
 
     /// The oldest comes first.
     let releases: [Release]
+    /// The releases for which `misfits` was derived, oldest first.
+    let examined: [Version]
+    let misfits: [MisfitRule]
     public let routers: [RouterProgram]
     private let endpoints: [Endpoint: [String]]
     private let metrics: [Metric: [String]]
@@ -41,20 +42,21 @@ public struct SGLang: Sendable {
     init(_ text: String) throws(ConfigurationError) {
         let log = DiagnosticLog()
         let document = YAMLReader(try YAMLNode(parsing: text, file: "sglang.yaml"), log: log)
-        let fields = document.fields(["endpoints", "metrics", "versions", "routers"])
+        let fields = document.fields(["endpoints", "metrics", "releases", "misfits", "versions", "routers"])
+        examined = (fields?.required("releases")?.words ?? []).map(Version.init(known:))
+        misfits = (fields?.required("misfits")?.list(of: "misfits") ?? []).compactMap(MisfitRule.init)
         endpoints = fields?.required("endpoints")?.names() ?? [:]
         metrics = fields?.required("metrics")?.names() ?? [:]
         routers = (fields?.required("routers")?.entries(of: "routers") ?? []).map(RouterProgram.init)
         let routerNames = routers.map(\.name)
         let versions = fields?.required("versions")?.entries(of: "versions") ?? []
         let releases = versions.map { name, reader in
-            let fields = reader.fields(["changes", "router", "benchmark", "refused_on_npu"])
+            let fields = reader.fields(["changes", "router", "benchmark"])
             return Release(
                 version: Version(known: name),
                 rules: DialectRule.list(fields?["changes"], of: "SGLang \(name)"),
                 router: fields?["router"]?.choice(of: routerNames),
-                benchmark: fields?["benchmark"]?.string(),
-                refusedOnNPU: fields?["refused_on_npu"]?.words ?? [])
+                benchmark: fields?["benchmark"]?.string())
         }
         self.releases = try log.result(releases.sorted { $0.version < $1.version })
     }

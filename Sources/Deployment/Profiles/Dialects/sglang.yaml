@@ -48,6 +48,51 @@ metrics:
   token_gaps: sglang:inter_token_latency_seconds_count
   token_gap_seconds: sglang:inter_token_latency_seconds_sum
 
+# The releases that `Tests/run fit` examines, oldest first.
+releases: >-
+  0.5.12 0.5.12.post1 0.5.13 0.5.13.post1 0.5.14 0.5.15 0.5.15.post1 0.5.16 0.5.17 0.5.18 0.5.19 0.5.20 0.5.21 0.5.22
+  0.5.23 1.0.1
+
+# Commands that SGLang parses, and cannot run on NPUs as they are meant.
+# The first row that matches gives the reason. "Run" means that SGLang's resolution shows it. "Read" means that only
+# the text of its code does. The paths are below sglang/srt.
+misfits:
+  # Read: no file has index_skip_topk_offset of the model's config.json.
+  - {sglang: "<0.5.13", model: GLM-5.2, why: the engine does not know which layers of this model share an indexer}
+  - {sglang: "<0.5.13", model: GLM-5.3, why: the engine does not know which layers of this model share an indexer}
+  # Read: models/glm5_next.py is new in 0.5.20. Up to 0.5.23, dsa_indexer_kpool.py has no forward_npu.
+  - {sglang: "<=0.5.23", model: GLM-5.3-Flash, why: the engine has no NPU code for this model}
+  # Run: validate_mamba_extra_buffer in arg_groups/mamba_hook.py. On NPUs, a page of this model has 512 tokens. The
+  # interval must be a multiple of that, and its default is 256.
+  - sglang: "==1.0.1"
+    model: GLM-5.3-Flash
+    without: --mamba-track-interval --disable-radix-cache --disaggregation-mode decode
+    why: the engine refuses to start without --mamba-track-interval 512
+  # Run: an assertion in check_server_args.
+  - sglang: "<0.5.20"
+    with: --pp-size --speculative-algorithm
+    why: the engine refuses pipeline stages together with speculation
+  # Read: the NPU indexer in layers/attention reads actual_seq_q_prev_tensor, which only zigzag fills. The older name
+  # of zigzag is in-seq-split. From 0.5.17 on, interleave turns context parallelism on by itself.
+  - sglang: ">=0.5.17 <0.5.20"
+    with: --enable-prefill-cp --cp-strategy interleave
+    why: the first split prompt crashes the engine, because its NPU indexer lacks the layout interleave
+  - sglang: ">=0.5.12 <0.5.20"
+    with: --enable-nsa-prefill-context-parallel
+    without: --nsa-prefill-cp-mode in-seq-split --cp-strategy zigzag
+    why: the first split prompt crashes the engine, because its NPU indexer has only the layout in-seq-split
+  # Run: is_dsa_enable_prefill_cp stays false. The new flag sets it only with the attention backends dsa and dsv4.
+  - sglang: ">=0.5.14 <0.5.20"
+    with: --enable-prefill-cp
+    without: --enable-nsa-prefill-context-parallel --enable-dsa-prefill-context-parallel
+    why: context parallelism is silently off
+  # Run: validate_prefill_cp_platform in arg_groups/parallel_hook.py.
+  - {sglang: "==0.5.20", with: --enable-prefill-cp, why: the engine refuses context parallelism on NPUs}
+  # Read: deepseek_v2_attention_mla_npu.py calls rebuild_cp_kv_cache, which no file defines (sgl-project/sglang#40165).
+  - sglang: ">0.5.20 <0.5.23"
+    with: --enable-prefill-cp
+    why: the first split prompt crashes the engine, because its NPU code calls a missing method
+
 # The oldest version comes first. Sources: the parsers of 0.5.12.post1, 0.5.14 and 0.5.19 to 0.5.23. Values are
 # converted as in SGLang's own aliases (0.5.19 server_args.py and arg_groups/parallel_hook.py).
 versions:
@@ -71,8 +116,6 @@ versions:
         why: "0.5.19 knows only the new name, because it is for other backends too"
       - {refused: --torchao-config}
   0.5.20:
-    # Source: validate_prefill_cp_platform in arg_groups/parallel_hook.py. 0.5.21 allows it again.
-    refused_on_npu: --enable-prefill-cp
     changes:
       - {removed: --prefill-round-robin-balance,
          why: a deprecated argument without effect since before 0.5.12; 0.5.20 removed it}
@@ -183,9 +226,13 @@ routers:
     # default for 60 s. By default, SIGTERM cuts streams after 180 s.
     # Three failed health checks drop a worker, and a busy engine fails them. The agent drops a worker that really
     # fails.
+    # The time of the breaker counts only in a rendered script, or if the operator sets the breaker.
     behind_endpoint: >-
       --retry-max-retries 8 --retry-initial-backoff-ms 200 --cb-timeout-duration-secs 2 --shutdown-grace-period-secs
       1800 --health-failure-threshold 60 --health-check-timeout-secs 25
+    # The breaker counts each 5xx against the worker, and in mixed mode each 4xx. So one client could open it for all.
+    # Without it, the attempts of a request must last until the agent has removed a dead worker.
+    without_breaker: --disable-circuit-breaker --retry-max-retries 8 --retry-initial-backoff-ms 200
     changes:
       - {removed: --worker-urls, why: --prefill and --decode name the workers}
       - {removed: --model-id --no-tokenizer --chat-routing --stale-request-timeout-secs, why: only sgl-router needs it}
@@ -199,6 +246,7 @@ routers:
       - add: --worker-urls {mixed_url}
       - add: --host {router_host} --port {router_port} --policy round_robin
   sgl-router:
+    # It keeps its breaker, because the agent cannot remove a dead worker. That breaker ignores 4xx and 503.
     has_fixed_workers: true
     changes:
       - {removed: --pd-disaggregation --prefill --decode,

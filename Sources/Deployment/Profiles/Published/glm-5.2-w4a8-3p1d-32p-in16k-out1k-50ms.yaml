@@ -14,7 +14,7 @@ hardware: "Atlas 800I A3"
 cards: 32
 devices_per_card: 2
 quantization: "W4A8 INT8"
-sglang: ">0.5.12.post1 <0.5.20"
+sglang: ">=0.5.14 <0.5.20"
 command: [python3, "-m", sglang.launch_server]
 host:
   governor: performance

@@ -14,7 +14,7 @@ hardware: "Atlas 800I A3"
 cards: 8
 devices_per_card: 2
 quantization: W4A8 INT8
-sglang: ">0.5.12.post1 <=1.0.1"
+sglang: ">=0.5.22 <=1.0.1"
 command: [python3, "-m", sglang.launch_server]
 host:
   governor: performance

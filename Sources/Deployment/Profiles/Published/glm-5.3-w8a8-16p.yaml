@@ -10,7 +10,7 @@ hardware: "Atlas 800I A3"
 cards: 16
 devices_per_card: 2
 quantization: W8A8
-sglang: ">=0.5.23 <=1.0.1"
+sglang: ">=0.5.22 <=1.0.1"
 command: [python3, "-m", sglang.launch_server]
 host:
   governor: performance

@@ -26,6 +26,11 @@ struct StandInPython {
         }
     }
 
+    /// What the resolution of the arguments finds.
+    func setMisfit(_ text: String) throws {
+        try Files.replace("\(directory)/misfit", with: Array(#"{"step": "resolution", "text": "\#(text)"}"#.utf8))
+    }
+
     /// The arguments of the last preflight.
     var preflightWords: [String] { words(of: "preflight") }
 
@@ -99,6 +104,7 @@ struct StandInPython {
         case "$1 $2" in
         "-c "*sglang_router*) if [ -e "$here/sglang_router" ]; then exec echo sglang_router.launch_router; fi
             PATH=$here exec /usr/bin/python3 "$@" ;;
+        "-c "*Misfit*) exec echo "glm-preflight [$(cat "$here/misfit" 2>/dev/null)]" ;;
         "-c "*option_strings*) exec cat "$here/flags" ;;
         "-c "*glm-preflight*)
             echo "glm-preflight [$(cat "$here/refusal" 2>/dev/null)]"

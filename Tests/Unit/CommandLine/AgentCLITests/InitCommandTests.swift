@@ -36,6 +36,8 @@ import Testing
         ("glm_moe_dsa \"shared\" W8A8", "/data/m", "GLM-5.3"),
         ("glm_moe_dsa \"shared\" W8A8", "/data/GLM5.2", "GLM-5.2"),
         ("", "/data/GLM-5.3-w8a8", "GLM-5.3"),
+        ("", "/data/GLM-5.3-Flash-w8a8", "GLM-5.3-Flash"),
+        ("glm5_next W8A8", "/data/glm-5.3", "GLM-5.3-Flash"),
     ])
     func `the configuration tells the model, then the path, then the quantization`(
         words: String, path: String, model: String
@@ -45,12 +47,24 @@ import Testing
         #expect(Set(advice.profiles(for: 4).map(\.model)) == [model])
     }
 
-    @Test(arguments: ["0.5.10", "0.5.20", "1.0.1"])
-    func `the suggested profile starts with the installed SGLang`(text: String) throws {
-        let version = try #require(Version(text))
-        let advice = ProfileAdvice(facts: SiteFacts(versions: [version]), modelPath: "/glm-5.1")
-        let profile = try #require(advice.profiles(for: 4).first)
-        #expect(profile.obstacle(in: version) == nil)
+    @Test(arguments: [
+        ("0.5.16", "1p1d-32p-in64k-out1k-50ms"), ("0.5.22", "16p-in3k5-out1k5-50ms-2026-12"),
+        ("1.0.1", "1p1d-32p-in64k-out1k-50ms-2026-12"),
+    ])
+    func `the suggested profile fits the installed SGLang, and the others are listed apart`(
+        text: String, name: String
+    ) throws {
+        let advice = ProfileAdvice(facts: SiteFacts(versions: [try #require(Version(text))]), modelPath: "/glm-5.1")
+        #expect(advice.profiles(for: 4).first?.name == "glm-5.1-w4a8-\(name)")
+        let line = "in64k-out1k-50ms-2026-12 needs SGLang 0.5.23 to 1.0.1"
+        #expect(advice.misfits(for: 4).text.contains(line) == (text != "1.0.1"))
+    }
+
+    @Test func `the fallback of GLM-5.2 answers to the name of the wanted profile`() throws {
+        #expect(write(" --profile glm-5.2-w4a8-3p1d-32p-in16k-out1k-50ms").0 == .success)
+        #expect(try Files.text(file).contains("fallback: [glm-5.2-w4a8-8p"))
+        let (code, printed) = runLine("check --config \(file)")
+        #expect(code == .success && !printed.complaints.contains("model name"), "\(printed.complaints)")
     }
 
     @Test func `a profile for other weights gets warnings`() throws {

@@ -18,7 +18,7 @@ import Testing
         #expect(
             names == [
                 "profile", "topology", "shards", "router", "benchmark", "deviations",
-                "translations", "warnings",
+                "translations", "warnings", "misfit",
             ])
         #expect(json["translations"] == .array([]))
         #expect(json["topology"] == "2P1D")

@@ -64,11 +64,13 @@ import Testing
         #expect(try words(old, "0.5.22") == "--attn-dp-size 1")
     }
 
-    @Test(arguments: ["0.5.19", "0.5.20", "0.5.21"])
-    func `only SGLang 0.5.20 gets a warning about context parallelism`(text: String) throws {
-        let version = try #require(Version(text))
-        let warning = try profile("{--enable-nsa-prefill-context-parallel: true}").dialectWarning(for: version) ?? ""
-        #expect(warning.contains("refuses --enable-prefill-cp on NPUs") == (text == "0.5.20"))
+    @Test(arguments: ["0.5.16", "0.5.20", "0.5.22", "0.5.23", "0.0.0.dev22278"])
+    func `a misfit names the versions and a profile that fit`(text: String) throws {
+        let profile = try ProfileCatalog.profile(named: "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms-2026-12")
+        let mixed = "16p-in3k5-out1k5-50ms-2026-12"
+        let other = ["0.5.16": "1p1d-32p-in64k-out1k-50ms", "0.5.20": mixed, "0.5.22": mixed][text]
+        let remedy = other.map { "use SGLang 0.5.23 to 1.0.1, or the profile glm-5.1-w4a8-\($0)" }
+        #expect(profile.misfit(with: Version(known: text))?.remedy == remedy)
     }
 
     @Test func `a variable without effect is left out, and another value of it stays`() throws {
