@@ -22,6 +22,13 @@ import Testing
         }
     }
 
+    @Test func `only test targets import with testable`() {
+        let folders = ["Tests/Unit/", "Tests/System/EndToEndTests/", "Tests/System/Fuzz"]
+        for file in SourceTree.swiftFiles where !folders.contains(where: file.path.hasPrefix) {
+            #expect(!file.lines.contains { $0.hasPrefix("@testable") }, "\(file) breaks `swift build -c release`")
+        }
+    }
+
     @Test(arguments: pureTargets)
     func `pure targets use no clock, file, socket or unseeded randomness`(target: String) {
         let files = SourceTree.swiftFiles(ofTargets: [target])
