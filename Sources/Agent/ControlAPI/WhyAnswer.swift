@@ -104,6 +104,12 @@ extension ClusterStatus.Failure {
         )
     }
 
+    /// What failed, the evidence, why, and what to do.
+    public var report: [String] {
+        let (what, why, remedy) = sentences()
+        return [what] + evidence + [why, remedy, suspicion].compactMap { $0 }
+    }
+
     /// The lines between what failed and why. If no error explains the end, the last line of the log may.
     public var evidence: [String] {
         guard let diagnosis else { return [] }
@@ -144,7 +150,7 @@ extension LoadingProgress.Phase {
         case .memory: "after the weights were loaded"
         case .graphs: "in or after the capture of graphs"
         case .warmup: "in the warm-up"
-        case .ready: "while it served"
+        case .ready: "after it had loaded"
         }
     }
 }

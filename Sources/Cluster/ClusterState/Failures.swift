@@ -71,7 +71,8 @@ extension ReplicatedState {
         // The failed start of a revision that was replaced or rolled back says nothing about the next one.
         guard hadRequests || old.revision == revision else { return }
         let failure = FailureSeries.Failure(cause, on: old.nodes, isStart: !hadRequests, at: time)
-        changeSeries(of: old.name, at: time) { $0.add(failure, isEngine: old.role.isEngine) }
+        let isUnproven = awaitsFirstAnswer(old)
+        changeSeries(of: old.name, at: time) { $0.add(failure, isEngine: old.role.isEngine, isUnproven: isUnproven) }
     }
 
     /// An instance has served long enough. Its failures no longer count, and its nodes are no longer suspects.

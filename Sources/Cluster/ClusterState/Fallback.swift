@@ -11,6 +11,8 @@ public struct FallbackRecord: Codable, Hashable, Sendable {
     public internal(set) var failedReturns = 0
     /// Since when the wanted deployment fits on the usable nodes. Nil while it does not.
     public internal(set) var fitsSince: WallTime?
+    /// The launch with which the wanted revision was given up. Nil if that revision may return by itself.
+    public internal(set) var givenUp: InstanceID?
 }
 
 /// When the wanted deployment returns, by the clock of the leader.
@@ -68,6 +70,7 @@ extension ReplicatedState {
         if !isFallback {
             let hasReturnFailed = isOwnRevision && stamp.time - last.time < FailureSeries.memory
             fallback.failedReturns = hasReturnFailed ? fallback.failedReturns + 1 : 0
+            fallback.givenUp = plan?.names.first { restartRule(of: $0).givesUp }.map { record(of: $0).id }
         }
         fallback.fitsSince = nil
         let isReturn = new == wanted.deployment

@@ -78,6 +78,8 @@ public struct GroupFailure: Hashable, Sendable {
     public let time: WallTime
     /// How often a better diagnosis has replaced the first one.
     var amendments = 0
+    /// Whether the engine was being tested, and its launch had never given a right answer.
+    public internal(set) var isAtFirstTest = false
 }
 
 extension GroupFailure {

@@ -115,9 +115,10 @@ extension ReplicatedState {
         new.servesSince = stamp.time
         update(id) { $0 = new }
         let load = RestartRecord.time(from: new.launchedAt, to: stamp.time)
+        let isService = !needsTest && !awaitsFirstAnswer(new)
         update(id.group) {
             $0.lastLoad = load ?? $0.lastLoad
-            if !needsTest { $0.series.noteService() }
+            if isService { $0.series.noteService() }
         }
         pairServes(new)
         restartHistory.serves(id.group, id.generation, at: stamp.time)
@@ -128,9 +129,10 @@ extension ReplicatedState {
     /// A tested or an ejected instance gets requests.
     mutating func admit(_ id: InstanceID, _ stamp: Stamp) {
         update(id) { $0.stage = .serving }
+        let isService = instance(id).map(awaitsFirstAnswer) == false
         update(id.group) {
             $0.needsTest = false
-            $0.series.noteService()
+            if isService { $0.series.noteService() }
         }
         note(stamp, .admitted(id))
     }
@@ -238,9 +240,9 @@ extension ReplicatedState {
         if old.isCurrent || old.takesTraffic {
             noteLoss(of: old, cause.reason, at: stamp.time)
             if !cause.reason.leavesEngineHealthy {
-                update(id.group) {
-                    $0.lastFailure = GroupFailure(of: id.generation, cause, at: stamp.time)
-                }
+                var failure = GroupFailure(of: id.generation, cause, at: stamp.time)
+                failure.isAtFirstTest = awaitsFirstAnswer(old) && (workers + [old]).canServe && old.hasLoaded
+                update(id.group) { $0.lastFailure = failure }
             }
         }
         // The state has many events, so each keeps only a few lines of the log.

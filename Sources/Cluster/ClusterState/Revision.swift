@@ -1,7 +1,7 @@
 // Each change of the deployment is a revision. The file of the first leader seeds revision 1. After that, only an
 // operator or a rollback changes what is *wanted*. A fallback and the return from it are revisions too, but they stand
-// for the wanted one. A revision is *proven* when all its roles have served, and *good* when they have given right
-// answers for `settle_after`. The state keeps the newest revisions, and every revision that a group still runs.
+// for the wanted one. A revision is *proven* when all its roles have given a right answer, and *good* when they have
+// done so for `settle_after`. The state keeps the newest revisions, and every revision that a group still runs.
 
 public import Base
 import CBOR
@@ -169,10 +169,22 @@ extension ReplicatedState {
         if case .retry = revisions.last?.author { true } else { isFallback }
     }
 
-    /// Whether the launch of a group under the revision in force has ever served, or is the cluster's own choice.
+    /// Whether an engine is tested, and neither it nor another instance with its launch has given a right answer.
+    func awaitsFirstAnswer(_ instance: Instance) -> Bool {
+        lacksPass(instance) && instance.revision == revision && !isLaunchProven(of: instance.name)
+    }
+
+    func lacksPass(_ instance: Instance) -> Bool {
+        timing.canaryInterval != nil && instance.role.isEngine && !instance.hasPassed
+    }
+
+    /// Whether the launch of a group under the revision in force has ever given a right answer. The fallback of a
+    /// cluster that has served counts too, because nobody may be there to start it again.
     func isLaunchProven(of group: GroupName) -> Bool {
-        if provenRevision == revision || isOwnRevision { return true }
-        let roleServes = instances.contains { $0.takesTraffic && $0.revision == revision && $0.role == group.role }
+        if provenRevision == revision || (isFallback && provenRevision > 0) { return true }
+        let roleServes = instances.contains {
+            $0.takesTraffic && $0.revision == revision && $0.role == group.role && !lacksPass($0)
+        }
         if roleServes { return true }
         guard let planned = plan?.group(group) else { return provenRevision > 0 }
         return revisions.contains { $0.isProven && $0.deployment.runsTheSame(planned) }
@@ -229,6 +241,10 @@ extension ReplicatedState {
             case .file, .order:
                 .deployed(revision: number, profile: name, atOnce: strategy.isAtOnce)
             }
+        switch author {
+        case .order, .undo: fallback.givenUp = nil
+        case .file, .fallback, .retry: break
+        }
         revisions.append(
             Revision(number: number, time: stamp.time, author: author, deployment: new, strategy: strategy))
         note(stamp, event)

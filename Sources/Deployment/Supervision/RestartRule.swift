@@ -100,9 +100,10 @@ public struct FailureSeries: Codable, Hashable, Sendable {
 
     public init() {}
 
-    public mutating func add(_ failure: Failure, isEngine: Bool) {
+    /// `isUnproven`: the launch has never given a right answer, so its failure is a failed start in any phase.
+    public mutating func add(_ failure: Failure, isEngine: Bool, isUnproven: Bool = false) {
         count += 1
-        failedStarts = failure.isStart ? failedStarts + 1 : 0
+        failedStarts = failure.isStart || isUnproven ? failedStarts + 1 : 0
         if isEngine { remember(failure) }
     }
 

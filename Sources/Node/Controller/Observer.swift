@@ -42,6 +42,7 @@ struct Observer: Sendable {
         var seen = reader.nodes
         judgeInstances(reader, canary, seen.absences, steps: &steps)
         seen.lingering = timeLingering(cluster)
+        seen.isUnverified = tests.values.contains { $0.result == .unverified }
         seen.rightAnswers = canary.canary.rightAnswers
         for instance in cluster.state.instances where instance.isRunning || instance.isRetired {
             seen.instances[instance.id] = reader.facts(of: instance, judged: verdicts[instance.id])

@@ -48,10 +48,10 @@ struct OutageRecorder: Sendable {
 
     private static func judge(_ cluster: ClusterKnowledge, conditions: Conditions) -> ServiceJudge {
         let state = cluster.state
-        // The first start ends only with the answer to a test request, unless the tests cannot verify an instance.
-        let isFirstStart = state.service.current?.cause == .firstStart
+        // A new deployment ends an outage only with the answer to a test request, unless the tests cannot verify it.
+        let isNew = state.provenRevision != state.revision && state.service.current?.level == .notServing
         let isUnverified = state.running.contains { conditions[$0]?.tests?.result == .unverified }
-        let needsTest = isFirstStart && !isUnverified
+        let needsTest = isNew && !isUnverified
         return ServiceJudge(cluster.view) { group in
             state.serves(group) { instance in
                 guard let summary = conditions[instance] else { return .unknown }

@@ -118,6 +118,9 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var latestReturn: WallTime?
         public var failedReturns: Int
         public var isManual: Bool
+        /// The group with which the wanted revision was given up, and its failure.
+        public var failedGroup: String?
+        public var failure: Failure?
     }
 
     /// The progress of the orders that replace groups.

@@ -60,8 +60,8 @@ extension StatusReport {
                 var shown = ClusterStatus.Failure(failure)
                 if record.failures > 0, failure.cause.isFailure {
                     shown.restartRule = state.restartRule(of: name).sentence
-                    shown.suspicion = state.suspicion(at: wall).crashes(likeLastOf: record.series)
-                        .map(Self.suspectedRequestText)
+                    let crashes = state.suspicion(at: wall).crashes(likeLastOf: record.series)
+                    shown.suspicion = shown.suspicion ?? crashes.map(Self.suspectedRequestText)
                 }
                 return shown
             },
@@ -230,5 +230,8 @@ extension ClusterStatus.Failure {
             why: cause.reason.text, node: cause.node?.name, rank: cause.rank?.value,
             logTail: cause.logTail, diagnosis: cause.diagnosis.map { .init($0, seen: cause.reason) }
         )
+        if failure.isAtFirstTest, cause.isFailure, cause.diagnosis?.isAccident == false {
+            suspicion = StatusReport.firstTestText
+        }
     }
 }

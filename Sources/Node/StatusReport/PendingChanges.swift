@@ -77,11 +77,14 @@ extension StatusReport {
         guard case .undo(let revision, let id, let reason) = state.wantedRevision?.author else {
             return nil
         }
-        let failure = state.record(of: id.group).lastFailure
         return ClusterStatus.RolledBackChange(
             revision: revision, group: id.group.name, generation: id.generation.value,
-            why: reason.text,
-            failure: failure.flatMap { $0.generation == id.generation ? .init($0) : nil })
+            why: reason.text, failure: failure(of: id))
+    }
+
+    /// Nil if the group has failed again since.
+    private func failure(of id: InstanceID) -> ClusterStatus.Failure? {
+        state.record(of: id.group).lastFailure.flatMap { $0.generation == id.generation ? .init($0) : nil }
     }
 
     private func gateWait(among groups: [GroupName]) -> RolloutProgress.Wait? {
@@ -119,7 +122,8 @@ extension StatusReport {
             wantedRevision: wanted.number, wantedProfile: wanted.deployment.profile.name,
             earliestReturn: times?.earliest, latestReturn: times?.latest,
             failedReturns: state.fallback.failedReturns,
-            isManual: !wanted.deployment.policy.returnsFromFallback)
+            isManual: !wanted.deployment.policy.returnsFromFallback,
+            failedGroup: state.fallback.givenUp?.group.name, failure: state.fallback.givenUp.flatMap(failure))
     }
 
     // MARK: - Drained nodes

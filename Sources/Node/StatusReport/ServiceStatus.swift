@@ -78,7 +78,7 @@ extension StatusReport {
         guard let fallback = fallbackStatus, state.maintenance?.renewedAt == nil else {
             return .waits(.change)
         }
-        if fallback.isManual || isPaused { return .waits(.operator) }
+        if fallback.isManual || fallback.failedGroup != nil || isPaused { return .waits(.operator) }
         guard let latest = fallback.latestReturn else { return .waits(.nodes) }
         let load = state.groups.compactMap(\.lastLoad).max() ?? .zero
         return .at(latest + load * 2)

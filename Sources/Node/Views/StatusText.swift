@@ -78,9 +78,7 @@ extension StatusNote {
         case .rollout(let rollout): rollout.text
         case .undone(let change): "\(change.text); more: glm-agent why \(change.group)"
         case .fallback(let profile, let fallback):
-            "the fallback \(profile) runs, because \(fallback.wantedProfile) did not fit or kept failing on "
-                + "the usable nodes. "
-                + fallback.returnText
+            "the fallback \(profile) runs, because \(fallback.causeText). \(fallback.returnText)"
         case .paused(let pause): pause.text
         case .ignoredPause:
             "the pause has no effect, because the leader has version 2.0.0: run `glm-agent upgrade` for all nodes"
@@ -120,9 +118,15 @@ extension StatusNote {
 }
 
 extension ClusterStatus.Fallback {
-    fileprivate var returnText: String {
+    public var causeText: String {
+        guard let failedGroup else { return "\(wantedProfile) did not fit or kept failing on the usable nodes" }
+        return "\(wantedProfile) has never given a right answer, and its group \(failedGroup) was given up"
+    }
+
+    public var returnText: String {
         let order =
             "apply your file again, or run `glm-agent apply --revision \(wantedRevision)`; this interrupts the service"
+        if failedGroup != nil { return "It does not return by itself. Remove the cause. Then \(order)" }
         if isManual { return "`fallback_return` is manual. When enough nodes work, \(order)" }
         guard let earliestReturn, let latestReturn else {
             return "It returns by itself when enough nodes work and have no cordon, and nothing is stopped or paused"
@@ -208,6 +212,10 @@ extension StatusReport {
         }
         return "end \(group): \(event.text)"
     }
+
+    static let firstTestText =
+        "The test request of glm-agent was probably the trigger: the engine had loaded, and ended before its first "
+        + "answer. A user's request would do the same. `glm-agent doctor` shows whether the profile fits this SGLang."
 
     static func suspectedRequestText(crashes: Int) -> String {
         "\(crashes) engines have crashed in the same way while they served, so a request may be the cause. "

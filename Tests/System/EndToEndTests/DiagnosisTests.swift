@@ -104,7 +104,7 @@ extension EndToEnd {
         private func checkPeople(_ group: String, _ cluster: TestCluster, _ status: Status) throws {
             let node = cluster.nodes[0]
             let short = try cluster.ask(node, ["why", group]).output.split(separator: "\n\n")[0]
-            for part in ["while it served", "(npu-memory)", "\nSeen: ", "\nAt: "] {
+            for part in ["after it had loaded", "(npu-memory)", "\nSeen: ", "\nAt: "] {
                 #expect(short.contains(part), "\(short)")
             }
             let path = "\(cluster.directory)/bundle"

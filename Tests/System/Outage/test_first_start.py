@@ -48,6 +48,21 @@ class FirstStartTests(unittest.TestCase):
             _, goals = self.observe(service, lambda status: status.get("serving") is False)
             self.judge(goals)
 
+    def test_an_engine_that_crashes_at_its_first_test_loads_twice_and_the_fallback_stays(self):
+        overrides = {"environment": {"GLM_REHEARSAL_FAULT": "crash-at-request/prefill"}}
+        with Service(Rehearsal(), "1P1D", overrides=overrides, timing={"return_hold": "2s"}) as service:
+            service.start()
+            poll(lambda: service.status().get("fallback") and service.status().get("serving"), 180, pause=1)
+            has_returned = poll(lambda: not service.status().get("fallback"), WATCHED_SECONDS, pause=1)
+            self.status, self.why, events = (service.glm(word, check=False) for word in ("status", "why", "events"))
+            before, _, after = events.stdout.partition("fallback")
+            self.judge({
+                "prefill loads twice": sum("prefill-0" in load for load in service.loads()) == 2,
+                "the fallback stays": not has_returned and "does not return by itself" in self.status.stdout,
+                "`why` names the test and the error": all(part in self.why.stdout for part in ("trigger", "KeyError")),
+                "no event tells of answers too early": "requests are answered" not in before,
+                "an event tells of the fallback's answers": "requests are answered" in after})
+
     def test_nonsense_is_unverified(self):
         overrides = {"environment": {}, "roles": {"decode": {"environment": {"GLM_REHEARSAL_FAULT": "nonsense"}}}}
         with Service(Rehearsal(), "three nodes", overrides=overrides) as service:

@@ -98,11 +98,12 @@ extension Replacement: CBORRecord {
 
 extension GroupFailure: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(generation, cause, time, amendments)
+        output.record(generation, cause, time, amendments, isAtFirstTest)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(generation: fields.next(), cause: fields.next(), time: fields.next(), amendments: fields.next())
+        if !fields.isAtEnd { isAtFirstTest = try fields.next() }
     }
 }
 

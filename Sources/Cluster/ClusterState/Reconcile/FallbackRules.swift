@@ -46,7 +46,8 @@ struct FallbackRules: Rules {
         guard roles.contains(where: { role in cannotRun(role, isReturn: isReturn) }) else { return }
         let variants = wanted.variants
         let index = variants.firstIndex(of: deployment) ?? 0
-        let others = variants[(index + 1)...] + variants[..<index]
+        let earlier = state.fallback.givenUp == nil ? variants[..<index] : []
+        let others = variants[(index + 1)...] + earlier
         if let variant = others.first(where: { $0 == serving }) ?? others.first(where: fits) {
             next.switchOver(to: variant, stamp)
         }
@@ -81,6 +82,7 @@ struct FallbackRules: Rules {
     }
 
     private func hasNoRepairLeft(_ group: Assignment) -> Bool {
+        if state.record(of: group.name).isGivenUp { return true }
         if let taint = unfitNode(of: group) {
             if taint.nodeFinding != nil { return true }
             // The node may heal, and a fallback ends the other groups.
@@ -105,7 +107,7 @@ struct FallbackRules: Rules {
         let isStarted = deployment.profile.roles.allSatisfy {
             (0..<$0.groups).map($0.role.group).contains(where: state.isWanted)
         }
-        guard isAllowed, isStarted, fits(wanted) else {
+        guard isAllowed, state.fallback.givenUp == nil, isStarted, fits(wanted) else {
             next.fallback.fitsSince = nil
             return
         }

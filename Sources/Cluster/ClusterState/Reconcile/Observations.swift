@@ -23,6 +23,8 @@ public struct Observations: Sendable {
     public var nodeFindings: [NodeID: NodeFinding?] = [:]
     /// The answers of each revision that has passed a test.
     public var rightAnswers: [UInt64: [TestQuestion.Gist]] = [:]
+    /// Whether an engine refuses the tests, or fails them while it answers its users.
+    public var isUnverified = false
     /// Sorted by group.
     public var orphans: [Orphan] = []
     /// The node that holds the floating address, and whether it can redirect it to a second router.

@@ -25,7 +25,7 @@ struct Rollback: Rules {
         let servingByRole = deployment.profile.counts.filter { $0.groups > 0 }.map { count in
             state.instances.filter { $0.takesTraffic && $0.role == count.role }
         }
-        guard servingByRole.allSatisfy({ !$0.isEmpty }) else { return }
+        guard servingByRole.allSatisfy({ $0.contains(where: hasAnswered) }) else { return }
         next.revisions[last].isProven = true
         next.revisions[last].isGood = servingByRole.allSatisfy { $0.contains(where: isSteady) }
     }

@@ -77,8 +77,8 @@ extension Rules {
 
     /// Whether an instance has given a right answer. Where no test can show that, the probe must do.
     func hasAnswered(_ instance: Instance) -> Bool {
-        let isTested = hasTests && instance.role.isEngine
-        return isTested ? instance.hasPassed : instance.servesSince != nil
+        guard instance.servesSince != nil else { return false }
+        return !state.lacksPass(instance) || (seen.isUnverified && !hasTests)
     }
 
     /// Whether another group of the role gets requests, has given a right answer, and nothing speaks against it.

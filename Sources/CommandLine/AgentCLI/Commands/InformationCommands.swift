@@ -7,7 +7,7 @@ import Node
 import YAML
 
 /// The version of this program. Before its release it ends in `.dev0`, as Python's wheels require.
-public let programVersion = "2.1.0"
+public let programVersion = "2.2.0.dev0"
 
 func showVersion(_ invocation: Invocation) throws -> ExitCode {
     struct Report: Encodable { let program, version: String }

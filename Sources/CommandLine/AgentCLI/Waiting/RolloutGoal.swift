@@ -24,16 +24,14 @@ struct RolloutGoal: Goal {
             if fallback.isManual, fallbackBefore?.isManual == false {
                 return GoalState(done: "done: the fallback runs until you apply the file again")
             }
-            let why =
-                """
-                the deployment does not fit or keeps failing on the usable nodes, so its fallback runs: \
-                see `glm-agent status`
-                """
+            let head = "the fallback runs, because \(fallback.causeText.printable): see `glm-agent status`"
+            let why = ([head] + (fallback.failure?.report ?? [])).joined(separator: "\n  ")
             return GoalState(pending: [
                 Pending(subject: "the change", state: "has ended", obstacle: .lasting(why))
             ])
         }
         var progress = ServingGoal(skipsStopped: true).progress(at: status)
+        progress.warnings = status.groups.flatMap(\.gate).softwareRisks
         let failing = status.groups.filter {
             $0.failedBeforeChange == true && $0.state != .ready && status.takesRequests
         }.map(\.name)
@@ -173,13 +171,9 @@ extension Pending {
     }
 
     fileprivate init(_ undone: ClusterStatus.RolledBackChange) {
-        let cause = undone.failure.map { failure in
-            let (what, why, remedy) = failure.sentences()
-            return [what] + failure.evidence + [why, remedy]
-        }
         let log = "\(undone.group).g\(undone.generation).r\(undone.failure?.rank ?? 0)"
         let lines =
-            [undone.text.printable] + (cause ?? [])
+            [undone.text.printable] + (undone.failure?.report ?? [])
             + ["The deployment before it is in force again. The log: glm-agent logs \(log)"]
         self.init(subject: "the change", state: "is rolled back", obstacle: .lasting(lines.joined(separator: "\n  ")))
     }

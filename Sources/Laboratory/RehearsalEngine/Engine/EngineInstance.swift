@@ -46,6 +46,7 @@ public final class EngineInstance {
     private var loadedRanks: Set<Int> = []
     private var isHangingInLoad = false
     private var talksNonsense = false
+    private var crashesAtRequest = false
     private var hasShutdownOrder = false
     private var isWedged = false { didSet { fabric?.isWedged = isWedged } }
 
@@ -162,6 +163,7 @@ public final class EngineInstance {
         switch fault {
         case .crashAtStart: die("RuntimeError: told to crash at start", .code(1))
         case .crashAfter(let delay): after(delay) { $0.die("told to crash") }
+        case .crashAtRequest: crashesAtRequest = true
         case .hangInLoad: isHangingInLoad = true
         case .wedge:
             isWedged = true
@@ -182,7 +184,7 @@ public final class EngineInstance {
     private func canTakeWhileRunning(_ fault: Fault) -> Bool {
         switch fault {
         case .crashAtStart, .hangInLoad: false
-        case .hangRequests, .busy, .nonsense, .stalePartners: surface != nil
+        case .hangRequests, .busy, .nonsense, .stalePartners, .crashAtRequest: surface != nil
         case .failedWrite: surface != nil && arguments.role == .prefill
         default: true
         }
@@ -408,6 +410,11 @@ public final class EngineInstance {
             partners: partners, log: log
         ) { [weak self] in self?.registration?.stores ?? [] }
         surface = EngineSurface(service)
+        surface?.onRequest = { [weak self] in
+            guard let self, crashesAtRequest else { return }
+            surface?.holdRequests(isBusy: false)
+            take(.fail(.unknown, after: .zero))
+        }
         log("Uvicorn running on http://\(arguments.host):\(arguments.port)")
         after(settings.warmupTime) { $0.warmUp(health) }
         publish(load)

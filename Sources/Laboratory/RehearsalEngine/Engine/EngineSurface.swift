@@ -16,6 +16,8 @@ final class EngineSurface {
     private(set) var openCount = 0
     /// Called when the last open request has been answered.
     var onIdle: (() -> Void)?
+    /// Called before a request gets to the scheduler.
+    var onRequest: (() -> Void)?
     private var requestCount = 0
     /// The requests that a fault holds back, by their numbers. Nil without such a fault.
     private var held: [Int: GenerationReply]?
@@ -52,6 +54,7 @@ final class EngineSurface {
                 self?.openCount -= 1
                 if self?.openCount == 0 { self?.onIdle?() }
             }
+            onRequest?()
             guard held != nil else { return service.serve(reply) }
             service.load.measure(reply)
             if isBusy {

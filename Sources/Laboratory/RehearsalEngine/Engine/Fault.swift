@@ -9,6 +9,8 @@ enum Fault: Hashable, Sendable {
     case crashAtStart
     /// The engine kills itself after this time. The time starts with the engine or with the injection.
     case crashAfter(Duration)
+    /// The engine passes its health checks, and raises an exception at its next request.
+    case crashAtRequest
     /// The engine never finishes loading.
     case hangInLoad
     /// The engine continues to run but computes nothing.
@@ -37,7 +39,7 @@ enum Fault: Hashable, Sendable {
             "crash-at-start": .crashAtStart, "hang-in-load": .hangInLoad, "wedge": .wedge,
             "leak-child": .leakChild, "hold-port": .holdPort, "hang-requests": .hangRequests,
             "busy": .busy, "nonsense": .nonsense, "stale-partners": .stalePartners,
-            "failed-write": .failedWrite,
+            "failed-write": .failedWrite, "crash-at-request": .crashAtRequest,
         ]
         let (name, value) = text.cut(at: ":")
         let (error, delay) = (value ?? "").cut(at: "+")

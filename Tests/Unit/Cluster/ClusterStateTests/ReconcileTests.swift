@@ -256,6 +256,19 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
 
     // MARK: - The steps of a repair
 
+    @Test(arguments: Layout.all)
+    func `a deployment that crashes at its first test loads twice, and does not return`(layout: Layout) throws {
+        var broken = try #require(try layout.world().state.deployment)
+        broken.profile.roles[0].environment.append(World.testCrashVariable)
+        var world = World(broken, nodes: layout.nodes, memfabric: layout.memfabric, load: .seconds(360))
+        world.client.isJudging = false
+        world.run(for: .seconds(86_400))
+        let record = world.state.record(of: broken.profile.roles[0].role.group(0))
+        #expect(record.lastGeneration.value == 2 && record.lastFailure?.isAtFirstTest == true, "\(world.story)")
+        #expect(world.client.isServed == layout.hasFallback, "\(world.story)")
+        #expect(!world.state.revisions[0].isProven && world.state.revision <= 2)
+    }
+
     @Test(arguments: ["2P1D", "4P1D"], [World.Defect.badDie, .otherDriver])
     func `decode takes the node of a prefill group if the gate blocks one of its own`(
         shape: String, defect: World.Defect

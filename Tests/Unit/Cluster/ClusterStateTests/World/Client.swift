@@ -40,7 +40,10 @@ struct Client {
     /// When an order last waited for consent. It needs its loads after that.
     private var heldAt = Duration.zero
 
-    mutating func complain(_ text: String) { complaint = complaint ?? text }
+    /// False if the wanted deployment cannot serve at all. The test then states what must happen.
+    var isJudging = true
+
+    mutating func complain(_ text: String) { if isJudging { complaint = complaint ?? text } }
 
     // MARK: - What happens
 

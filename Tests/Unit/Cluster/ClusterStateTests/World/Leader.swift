@@ -23,7 +23,7 @@ struct Leader {
     /// The real leader looks every two seconds. Here it looks only when a change is possible.
     private(set) var nextLook: Duration?
     private var machines: [InstanceID: GroupMachine] = [:]
-    private var tester = Tester()
+    private(set) var tester = Tester()
 
     /// A new leader remembers nothing.
     init(since: Duration = .zero) { self.since = since }
@@ -140,7 +140,7 @@ struct Leader {
     private func diagnosed(_ cause: EndCause, _ instance: Instance, _ world: World) -> EndCause {
         guard cause.isFailure, let death = world.engines[instance.id]?.death else { return cause }
         let time = TimeSpan(earliest: 0, latest: 0)
-        let kind = instance.hasLoaded ? "process-killed" : "exception"
+        let kind = instance.hasLoaded && !tester.crashed.contains(instance.id) ? "process-killed" : "exception"
         // Each defective node has an error of its own.
         let defective = world.nodes.firstIndex {
             instance.has($0.node) && world.defects[$0.node] != nil

@@ -13,6 +13,8 @@ struct Tester {
     private(set) var canary = Canary()
     private(set) var analysis = CanaryAnalysis()
     private(set) var isInDoubt = false
+    /// The engines that a test has crashed.
+    private(set) var crashed: Set<InstanceID> = []
     private var open: [(call: CanaryCall, until: Duration)] = []
     /// When an engine was last new, or did not work.
     private var changedAt = Duration.zero
@@ -33,6 +35,7 @@ struct Tester {
         for (call, until) in calls {
             guard let sender = state.instance(call.route.sender.id), world.absences[sender.nodes[0]] == nil
             else { continue }
+            crashed.formUnion(call.route.engines.map(\.id).filter { world.engines[$0]?.launch.crashesAtTest == true })
             let answer = answer(to: call, in: world)
             if answer.generator.reply == nil, world.now < until {
                 open.append((call, until))
@@ -61,7 +64,8 @@ struct Tester {
             answer[shard].earlier = signs(of: shard.id, at: world.now - CanaryCall.readingGap, in: world)
             answer[shard].signs = signs(of: shard.id, at: world.now, in: world)
         }
-        guard route.engines.allSatisfy({ world.answers($0.id) && !world.hangs($0.id) }) else {
+        guard route.engines.allSatisfy({ world.answers($0.id) && !world.hangs($0.id) && !crashed.contains($0.id) })
+        else {
             return answer
         }
         let words = TestQuestion.all[call.question].knownAnswer

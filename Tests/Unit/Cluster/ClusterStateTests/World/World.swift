@@ -44,7 +44,7 @@ struct World {
         let nodes: [NodeID]
         let role: Role
         let roles: [Role]
-        let talksNonsense: Bool
+        let talksNonsense, crashesAtTest: Bool
 
         init(_ assignment: Assignment, _ deployment: Deployment) {
             self.assignment = assignment
@@ -52,6 +52,7 @@ struct World {
             nodes = assignment.nodes
             role = assignment.role
             roles = deployment.profile.roles.map(\.role)
+            crashesAtTest = deployment.profile.role(role)?.environment.contains(testCrashVariable) ?? false
             talksNonsense = deployment.profile.role(role)?.environment.contains(nonsenseVariable) ?? false
         }
     }
@@ -121,6 +122,8 @@ struct World {
     static let nonsenseVariable = NamedValue("NONSENSE", "1")
     /// A role with this variable passes its test, and crashes a minute later.
     static let crashVariable = NamedValue("CRASH", "1")
+    /// A role with this variable loads, and crashes at its first test.
+    static let testCrashVariable = NamedValue("CRASH_AT_TEST", "1")
     /// A router with this argument cannot start.
     static let badArgument = Argument("--bad", [])
     /// No node has these weights.
@@ -191,6 +194,10 @@ struct World {
             var leader = leader
             let seen = leader.observe(self)
             self.leader = leader
+            for id in leader.tester.crashed where engines[id]?.death == nil {
+                let death = (now, engines[id]?.nodes[0])
+                engines[id]?.death = death
+            }
             var next = state
             let names = nodes.map(\.node)
             next.notePresence(
@@ -343,7 +350,7 @@ struct World {
     /// Whether an engine does its part of a request right.
     func works(_ id: InstanceID) -> Bool {
         guard let engine = engines[id] else { return false }
-        return answers(id) && !hangs(id) && !talksNonsense(id)
+        return answers(id) && !hangs(id) && !talksNonsense(id) && !engine.launch.crashesAtTest
             && !(engine.role == .prefill && defects[engine.nodes[0]] == .cutOff)
     }
 
