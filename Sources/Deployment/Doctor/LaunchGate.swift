@@ -37,6 +37,9 @@ public struct GateFinding: Codable, Hashable, Sendable {
         self.remedy = remedy
     }
 
+    /// Whether it is a risk in the software of a whole group, such as a misfit.
+    public var isSoftwareRisk: Bool { effect == .risk && check == .versions && node == nil }
+
     /// For example `die 5 held by process 4711 (python3)`.
     public var text: String { dies.isEmpty ? evidence : "\(dies.shown) \(evidence)" }
 }
@@ -75,10 +78,9 @@ extension ClusterExamination {
 }
 
 extension [GateFinding] {
-    /// The risks that lie in the software of a whole group, such as a misfit. Each sentence has its remedy.
+    /// The sentence of each `isSoftwareRisk`, with its remedy.
     public var softwareRisks: [String] {
-        filter { $0.effect == .risk && $0.check == .versions && $0.node == nil }
-            .map { "\($0.text); \($0.remedy)".printable }.uniqued
+        filter(\.isSoftwareRisk).map { "\($0.text); \($0.remedy)".printable }.uniqued
     }
 
     /// The errors and risks of one node, errors first. What all the nodes have says nothing against one of them, except

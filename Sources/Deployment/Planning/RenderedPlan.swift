@@ -57,7 +57,7 @@ public struct RenderedPlan: Encodable, Sendable {
         }
         misfit = sglang.flatMap(profile.obstacle)
         warnings =
-            [sglang.flatMap(profile.dialectWarning)].compactMap { $0 } + profile.portWarnings
+            [sglang.map(profile.dialectWarning) ?? profile.untranslatedWarning].compactMap { $0 } + profile.portWarnings
             + profile.routerWarnings
         translations =
             specs.flatMap { spec in

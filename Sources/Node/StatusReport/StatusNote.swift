@@ -112,9 +112,12 @@ extension StatusReport {
     /// A finding that several groups, nodes or checks share appears once.
     private var gateNotes: [StatusNote] {
         [GateFinding.Effect.risk, .accepted, .unknown].flatMap { effect in
-            // A group that serves has refuted the risks of its start.
-            let findings = leaderView.groups.filter { effect != .risk || $0.condition != .ready }
-                .flatMap(\.gate).filter { $0.effect == effect }
+            // A group that serves has refuted the risks of its start. But a feature may still be off.
+            let findings = leaderView.groups.flatMap { group in
+                group.gate.filter {
+                    $0.effect == effect && (effect != .risk || group.condition != .ready || $0.isSoftwareRisk)
+                }
+            }
             return findings.grouped(by: \.text).map { text, alike in
                 StatusNote.gate(evidence: text, effect, on: alike.compactMap(\.node).uniqued)
             }

@@ -78,7 +78,16 @@ extension Profile {
 
     /// The misfit for a finding of the preflight, which has asked the installed code.
     public func misfit(found why: String) -> Misfit {
-        Misfit(evidence: "\(name) may not fit the installed SGLang: \(why)", remedy: "use \(fittingSGLang)")
+        Misfit(
+            evidence: "\(name) may not fit the installed SGLang: \(why)",
+            remedy: "use \(fittingSGLang), and check your `overrides`")
+    }
+
+    /// A warning if no release runs the commands as they are written.
+    public var untranslatedWarning: String? {
+        let own = SGLang.known.examined.filter { sglang?.contains($0) == true }
+        guard !own.isEmpty, own.allSatisfy({ obstacle(in: $0) != nil }) else { return nil }
+        return "no release runs these commands as they are: use \(fittingSGLang), and name it with --sglang"
     }
 
     /// For example `SGLang 0.5.12 to 0.5.19 or 1.0.1`.
