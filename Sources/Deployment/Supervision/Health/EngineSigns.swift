@@ -129,6 +129,8 @@ struct EngineProgress: Hashable, Sendable {
     private(set) var readAt: Instant?
     /// Since when no scheduler has renewed its snapshot.
     private(set) var stillSince: Instant?
+    /// When a reading last had a newer snapshot than the one before. The first reading cannot show that.
+    private(set) var renewedAt: Instant?
     /// For these three, the time is that of the reading before the one that showed the work.
     private var computedAt: Instant?
     private var rankComputedAt: [Int: Instant] = [:]
@@ -164,6 +166,7 @@ struct EngineProgress: Hashable, Sendable {
             computedAt = readAt
         }
         if !isSame { stillSince = time }
+        if !isSame, !old.ranks.isEmpty { renewedAt = time }
         // With metrics, `readMetrics` sees the end of a transfer. Without them, only a shorter queue shows it.
         let hasEndedTransfer = output == nil && new.sending < old.sending
         if old.sending == 0 || hasEndedTransfer { sentAt = time }

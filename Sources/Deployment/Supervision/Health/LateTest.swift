@@ -157,7 +157,7 @@ struct LateTest {
 
     /// Whether the snapshot is so new that it must show the test.
     private func isCurrent(_ subject: Subject) -> Bool {
-        guard isReadable(subject), let renewed = subject.progress.stillSince else { return false }
+        guard isReadable(subject), let renewed = subject.progress.renewedAt else { return false }
         return renewed - test.waitsSince >= RouteTest.nextWait
     }
 
