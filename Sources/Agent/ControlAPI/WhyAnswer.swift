@@ -80,7 +80,7 @@ extension WhyAnswer {
         // The logs may mislead, so what the agent itself has seen comes first.
         let seen = failure.diagnosis == nil ? [] : ["The agent saw: \(failure.why.printable)"]
         let evidence = failure.evidence.filter { $0 != "Seen: \(failure.why.printable)" }
-        let advice: [String] = [why, remedy + wait, failure.suspicion].compactMap { $0 }
+        let advice: [String] = [failure.suspicion, why, remedy + wait].compactMap { $0 }
         return seen + [what] + evidence + advice + rule
     }
 }
@@ -107,7 +107,7 @@ extension ClusterStatus.Failure {
     /// What failed, the evidence, why, and what to do.
     public var report: [String] {
         let (what, why, remedy) = sentences()
-        return [what] + evidence + [why, remedy, suspicion].compactMap { $0 }
+        return [what] + evidence + [suspicion, why, remedy].compactMap { $0 }
     }
 
     /// The lines between what failed and why. If no error explains the end, the last line of the log may.

@@ -2511,7 +2511,7 @@ exception:
     - when: phase = ready
       guess: true
       meaning: >-
-        the engine had served, so one request or a rare state has probably met a bug. The frame shows which feature was
+        the engine had loaded, so one request or a rare state has probably met a bug. The frame shows which feature was
         in use
       remedy: >-
         look for a request of that time that used this feature, and search the issues of the package in the frame for
