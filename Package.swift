@@ -113,8 +113,15 @@ let cluster = join(
         [
             "Base", "CBOR", "YAML", "Ascend", "Diagnosis", "Profiles", "Doctor", "Planning",
             "Supervision", "StateStore",
-        ],
+        ], tests: ["Worlds"],
         settings: optimized),
+    // The judge of `reconcile`. It has no tests of its own, so it can be optimized.
+    [
+        .testTarget(
+            name: "Worlds",
+            dependencies: ["Base", "Diagnosis", "Profiles", "Doctor", "Planning", "Supervision", "ClusterState"],
+            path: "Tests/Support/Worlds", swiftSettings: optimized)
+    ],
     module(
         "WireProtocol", in: "Cluster",
         [
@@ -237,9 +244,13 @@ let cores = join(primitives, ascend, deployment, cluster, node, simulation)
 /// `Tests/run only` names one test target here, so that the others are not built.
 let onlyTests = Context.environment["GLM_TEST_TARGET"]
 
+@MainActor func isWorldOfOnlyTests(_ target: Target) -> Bool {
+    target.name == "Worlds" && onlyTests == "ClusterStateTests"
+}
+
 let package = Package(
     name: "glm-agent",
     products: [.executable(name: "glm-agent", targets: ["glm-agent"])],
     targets: join(cLibraries, cores, agent, rehearsalEngine, commandLine, tests)
-        .filter { !$0.isTest || onlyTests == nil || $0.name == onlyTests }
+        .filter { !$0.isTest || onlyTests == nil || $0.name == onlyTests || isWorldOfOnlyTests($0) }
 )

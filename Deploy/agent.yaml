@@ -188,6 +188,9 @@ model_path: /data/glm-5.1-w4a8
 #   stop_grace: 20s          # the time between SIGTERM and SIGKILL after a failure, and with --at-once
 #   obstacle_limit: 5m       # how long an error may delay a start before the group tries other nodes
 #   stable_view: 15s         # a group waits for a silent node for a quarter of its load, and at least so long
+#   patience_limit: 2m       # the most that "a quarter of its load" can be; since 2.2.0, as are the next two
+#   load_wait_limit: 15m     # the most that a wait of one load can be, such as that for an engine that may still work
+#   return_limit: 1h         # a fallback with requests ends after ten loads, and at most after this time
 #   return_hold: 60s         # how long a lost node must be back before missing groups start on it; longer if it is lost
 #                            # again; also how long a group must serve after a failure before a change goes on
 #   unresponsive_after: 60s  # the shortest time for which an engine fails its tests before its group restarts

@@ -34,6 +34,9 @@ struct AppliedLog: Sendable {
     /// The write that contains the last applied entry.
     private var knowledge = PersistToken(0)
 
+    /// A stamp, and when this node has applied it.
+    private var anchor: (time: LogTime, at: Instant)?
+
     init(restoredIndex: LogIndex) {
         self.restoredIndex = restoredIndex
     }
@@ -47,6 +50,14 @@ struct AppliedLog: Sendable {
         log.state = state.withoutEngineText
         return log
     }
+
+    /// The time of the log. Without a running clock, it begins at the wall time, but not before the last event.
+    func time(at now: Instant, wall: WallTime) -> LogTime {
+        max(anchor.map { $0.time + (now - $0.at) } ?? LogTime(stored: wall), state.lastStamp.time)
+    }
+
+    /// The clock of the log stands still while this node is suspended.
+    mutating func stopClock(for duration: Duration) { anchor = anchor.map { ($0.time, $0.at + duration) } }
 
     mutating func writes(_ token: PersistToken) { lastWrite = token }
 
@@ -62,11 +73,15 @@ struct AppliedLog: Sendable {
     /// Applies the next entry.
     /// - Returns: the new events of the cluster. Nil if the entry has changed nothing, because it is no transaction or
     ///   is based on another version.
-    mutating func apply(_ entry: LogEntry) -> [ClusterEvent]? {
+    mutating func apply(_ entry: LogEntry, at now: Instant) -> [ClusterEvent]? {
         advance(to: entry.index, of: entry.term)
         guard let transaction = entry.transaction, replica.apply(transaction) else { return nil }
         let old = state
         state = replica.state
+        // A leader that continued from its own stamps would lose the time of each commit.
+        if anchor == nil || !isOwn(entry), state.runningClock != old.runningClock {
+            anchor = state.runningClock.map { ($0.time, now) }
+        }
         for instance in old.instances != state.instances ? old.running : []
         where !(state.instance(instance.id)?.isRunning ?? false) {
             endings[instance.name] = entry.index
@@ -85,18 +100,19 @@ struct AppliedLog: Sendable {
     /// that starts again never leads an earlier term. So this is true at most once for each entry in the whole cluster.
     func isOwn(_ entry: LogEntry) -> Bool { ownTerms.contains(entry.term) }
 
-    mutating func restore(_ snapshot: Snapshot) {
+    mutating func restore(_ snapshot: Snapshot, now: Instant) {
         do {
-            restore(try StateStore(decoding: snapshot.state), at: snapshot.index, of: snapshot.term)
+            restore(try StateStore(decoding: snapshot.state), at: snapshot.index, of: snapshot.term, now: now)
         } catch {
             fatalError("the snapshot of index \(snapshot.index) is no cluster state: \(error)")
         }
     }
 
-    mutating func restore(_ store: StateStore, at index: LogIndex, of term: Term) {
+    mutating func restore(_ store: StateStore, at index: LogIndex, of term: Term, now: Instant) {
         let epoch = state.epoch
         replica = Replica(store)
         state = replica.state
+        anchor = state.runningClock.map { ($0.time, now) }
         if state.epoch != epoch { previousPlan = nil }
         rosterChangedAt = index
         endings = Dictionary(uniqueKeysWithValues: state.groups.map { ($0.name, index) })

@@ -123,6 +123,7 @@ public struct NodeMachine: Sendable {
     private mutating func wasSuspended(for duration: Duration, until now: Instant) {
         leadership.controller?.wasSuspended(for: duration, until: now)
         guard duration > .zero else { return }
+        agreed.stopClock(for: duration)
         directory.wasSuspended(for: duration)
         worker.wasSuspended(for: duration)
     }
@@ -351,7 +352,8 @@ public struct NodeMachine: Sendable {
         for step in steps {
             switch step {
             case .act(let action): actions.append(action)
-            case .commit(let next, let order):
+            case .commit(var next, let order):
+                next.setClock(Stamp(wall, time: agreed.time(at: now, wall: wall)))
                 let proposal = requests.newProposal(for: .controller(.state), answering: order)
                 driveConsensus(.propose(agreed.replica.transaction(to: next).encoded, proposal))
             case .change(let change):
@@ -473,7 +475,7 @@ public struct NodeMachine: Sendable {
                 actions.append(.persist(request))
             case .commit(let entry): apply(entry)
             case .restore(let snapshot):
-                agreed.restore(snapshot)
+                agreed.restore(snapshot, now: now)
                 perform(requests.replacedBySnapshot(upTo: snapshot.index))
             case .proposed, .refused, .transferred, .readable, .unreadable:
                 perform(requests.receive(effect, applied: agreed.index))
@@ -491,7 +493,7 @@ public struct NodeMachine: Sendable {
     }
 
     private mutating func apply(_ entry: LogEntry) {
-        let events = agreed.apply(entry)
+        let events = agreed.apply(entry, at: now)
         actions += (events ?? []).map {
             .event($0, isNew: agreed.isNew(at: entry.index), isOwn: agreed.isOwn(entry))
         }
@@ -510,7 +512,7 @@ public struct NodeMachine: Sendable {
         case .ask(let offset): send(.snapshotWanted(offset: offset), to: leader)
         case .restore(let store):
             log(.error, "the agreed state differed from that of \(leader); its snapshot is taken")
-            agreed.restore(store, at: agreed.index, of: agreed.term)
+            agreed.restore(store, at: agreed.index, of: agreed.term, now: now)
             directory.compareDeployment(with: agreed.state)
             compact()
         case nil: break

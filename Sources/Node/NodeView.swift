@@ -215,6 +215,7 @@ extension NodePart {
     var local: NodeID { view.configuration.local }
     var now: Instant { view.now }
     var wall: WallTime { view.wall }
+    var stamp: Stamp { Stamp(view.wall, time: view.agreed.time(at: view.now, wall: view.wall)) }
     var state: ReplicatedState { view.agreed.state }
     var members: [ConfiguredNode] { view.contacts.members }
     var leaderView: LeaderView { view.leaderView }

@@ -69,7 +69,7 @@ public final class StateRecovery {
         var next = replica.state
         // If the roster is agreed already, this has no effect.
         next.initializeRoster(listed)
-        next.recoverAlone(own, Stamp(loop.wallTime, askedBy: requester))
+        next.recoverAlone(own, Stamp(loop.wallTime, time: next.lastStamp.time, askedBy: requester))
         var entropy = SystemRandomNumberGenerator()
         let recovered = state.recovered(
             asOnlyVoter: node, on: store.identity.disk,

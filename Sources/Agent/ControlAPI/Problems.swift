@@ -136,9 +136,9 @@ extension Problem {
             let text = "The wanted deployment loads. The fallback serves until its nodes are needed."
             return [Problem(severity: .warning, title: "The fallback ends", sentences: [text])]
         }
-        if let fallback = status.fallback, fallback.failedGroup != nil {
+        if let fallback = status.fallback, fallback.stays {
             let sentences = [fallback.causeText + "."] + (fallback.failure?.report ?? []) + [fallback.returnText + "."]
-            return [Problem(severity: .error, title: "The wanted deployment is given up", sentences: sentences)]
+            return [Problem(severity: .error, title: "The fallback stays", sentences: sentences)]
         }
         if status.service.cause == .fallback, status.maintenance == nil {
             let remedy =

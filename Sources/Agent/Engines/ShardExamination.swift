@@ -37,6 +37,11 @@ enum ShardExamination: Sendable {
             if status.phase != .ended, let touched = Files.modificationTime(of: directory.statusFile) {
                 status.endedAt = min(EndTime(touched + ShimStatus.touchInterval), .now)
             }
+            // A shutdown signals all processes, so their exit says nothing about the engine.
+            if claim.isOfEarlierBoot {
+                status.exit = nil
+                status.isStopRequested = false
+            }
             self = .ended(status, logTail: logTail)
             return
         }

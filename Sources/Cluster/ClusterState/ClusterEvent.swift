@@ -208,7 +208,7 @@ extension ReplicatedState {
 
     /// Adds an event to the event list.
     mutating func note(_ stamp: Stamp, _ content: ClusterEvent.Content) {
-        let event = ClusterEvent(sequence: nextSequence, time: stamp.time, content: content, askedBy: stamp.askedBy)
+        let event = ClusterEvent(sequence: nextSequence, time: stamp.wall, content: content, askedBy: stamp.askedBy)
         events.append(event)
         nextSequence += 1
         let kind = event.kind

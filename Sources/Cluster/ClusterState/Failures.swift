@@ -1,5 +1,5 @@
 // What follows from the failures of a group: the pause before its next start, the nodes that it leaves, and whether it
-// may be given up. `FailureSeries` judges the failures, and this file keeps the result in the state.
+// may be given up. `EndHistory` judges the failures, and this file keeps the result in the state.
 
 public import Base
 public import Diagnosis
@@ -9,21 +9,16 @@ public import Supervision
 extension ReplicatedState {
     /// The rule for the next start of a group that has failed.
     public func restartRule(of group: GroupName) -> RestartRule {
-        let series = record(of: group).series
-        guard series.count > 0 else { return .served }
-        let suspects = series.failures.last.map { suspicion(at: $0.time).suspects } ?? []
-        return series.rule(
+        let ends = record(of: group).ends
+        guard ends.failures > 0 else { return .served }
+        let suspects = ends.evidence.last.map { suspicion(at: $0.time).suspects } ?? []
+        return ends.rule(
             on: plan?.group(group)?.nodes ?? [], suspects: suspects, budget: timing.restartBudget,
             mayGiveUp: mayGiveUp(group))
     }
 
     /// Whether a launch of the group has failed under the revision in force, and none has served steadily since.
-    func hasFailed(_ group: GroupName) -> Bool {
-        let record = record(of: group)
-        guard record.failures > 0, let failure = record.lastFailure, let since = revisions.last?.time
-        else { return false }
-        return failure.time > since
-    }
+    func hasFailed(_ group: GroupName) -> Bool { record(of: group).ends.hasFailure(ofRevision: revision) }
 
     /// Only two things are ever given up: a launch that has never served, and the order to replace an instance that
     /// still serves.
@@ -40,21 +35,21 @@ extension ReplicatedState {
         }
     }
 
-    public func suspicion(at time: WallTime) -> Suspicion {
-        Suspicion(groups.map(\.series), at: time)
+    public func suspicion(at time: LogTime) -> Suspicion {
+        Suspicion(groups.map(\.ends), at: time)
     }
 
     /// Changes the failures of a group, and taints the nodes to which they then point.
-    mutating func changeSeries(of group: GroupName, at time: WallTime, _ change: (inout FailureSeries) -> Void) {
+    mutating func changeEnds(of group: GroupName, at time: LogTime, _ change: (inout EndHistory) -> Void) {
         let before = suspicion(at: time)
-        update(group) { change(&$0.series) }
+        update(group) { change(&$0.ends) }
         let after = suspicion(at: time)
         removeSuspicions(at: time) {
             before.suspects.contains($0.node) && !after.suspects.contains($0.node)
         }
-        // In a full series, a new failure replaces the oldest one, so `points` may not grow. The suspects among the
+        // In a full list, a new failure replaces the oldest one, so `points` may not grow. The suspects among the
         // nodes of the latest launch are then tainted again without a gain.
-        let isFull = record(of: group).series.failures.count == FailureSeries.limit
+        let isFull = record(of: group).ends.evidence.count == EndHistory.evidenceLimit
         let repeated = isFull ? latest(of: group)?.nodes ?? [] : []
         for node in after.suspects {
             let hasGained = after.points[node, default: 0] > before.points[node, default: 0]
@@ -62,30 +57,46 @@ extension ReplicatedState {
         }
     }
 
-    mutating func countFailure(of old: Instance, _ cause: EndCause, at time: WallTime) {
-        update(old.name) { $0.failures += 1 }
-        if judgesChange(old) { update(old.name) { $0.trialFailures += 1 } }
+    /// Adds an end to the list of its group, unless it was planned.
+    mutating func recordEnd(of old: Instance, _ cause: EndCause, at time: LogTime) {
+        if cause.isFailure { return recordFailure(of: old, cause, at: time) }
+        guard cause.kind == .nodeLost else { return }
+        let hasBooted = if case .nodeLost(_, _, _, hasBooted: true) = cause.reason { true } else { false }
+        update(old.name) { $0.ends.add(End(hasBooted ? .boot : .nodeLost, revision: old.revision, at: time)) }
+    }
+
+    private mutating func recordFailure(of old: Instance, _ cause: EndCause, at time: LogTime) {
         // A request may end an engine before the leader has seen that it serves.
         let wasReadyUnseen = old.isAdmitted && cause.diagnosis?.context.phase == .ready
         let hadRequests = old.takesTraffic || old.isEjected || wasReadyUnseen
         // The failed start of a revision that was replaced or rolled back says nothing about the next one.
         guard hadRequests || old.revision == revision else { return }
-        let failure = FailureSeries.Failure(cause, on: old.nodes, isStart: !hadRequests, at: time)
-        let isUnproven = awaitsFirstAnswer(old)
-        changeSeries(of: old.name, at: time) { $0.add(failure, isEngine: old.role.isEngine, isUnproven: isUnproven) }
+        var end = End(.failure, revision: old.revision, at: time)
+        end.isFailedStart = !hadRequests || awaitsFirstAnswer(old)
+        end.isOnTrial = judgesChange(old)
+        if old.role.isEngine { end.evidence = NodeEvidence(cause, on: old.nodes, isStart: !hadRequests, at: time) }
+        changeEnds(of: old.name, at: time) { $0.add(end) }
+    }
+
+    /// Whether a group gets no requests for a fault that its list of ends may not show.
+    func isDownByFault(_ group: Assignment) -> Bool {
+        if let current = current(of: group.name) { return current.isEjected }
+        return taints.contains { $0.isProof && group.rank(of: $0.node) != nil }
+    }
+
+    /// The group cannot work, and one of these nodes may be the reason.
+    mutating func recordObstacle(to group: GroupName, among nodes: [NodeID], at time: LogTime) {
+        var end = End(.obstacle, revision: revision, at: time)
+        end.evidence = NodeEvidence(among: nodes, at: time)
+        changeEnds(of: group, at: time) { $0.add(end) }
     }
 
     /// An instance has served long enough. Its failures no longer count, and its nodes are no longer suspects.
     public mutating func settle(_ id: InstanceID, _ stamp: Stamp) {
         guard let steady = instance(id) else { return }
-        update(id.group) {
-            $0.failures = 0
-            $0.trialFailures = 0
-            $0.failedBeforeChange = false
-            $0.series.settle()
-        }
+        update(id.group) { $0.ends.settle() }
         if steady.role.isEngine {
-            for index in groups.indices { groups[index].series.ruleOut(steady.nodes) }
+            for index in groups.indices { groups[index].ends.ruleOut(steady.nodes) }
             taints.removeAll { $0.endsWithService(at: stamp.time) && steady.has($0.node) }
         }
         note(stamp, .settled(id.group, id.generation))
@@ -100,7 +111,7 @@ extension ReplicatedState {
             $0.lastFailure?.cause = cause
             $0.lastFailure?.amendments += 1
         }
-        changeSeries(of: group, at: stamp.time) { $0.replace(failure.cause, by: cause) }
+        changeEnds(of: group, at: stamp.time) { $0.correct(failure.cause, to: cause) }
         restartHistory.diagnosed(group, failure.generation, diagnosis)
         note(stamp, .diagnosed(group, failure.generation, diagnosis))
     }
@@ -115,17 +126,15 @@ extension ReplicatedState {
 
     /// Lets all groups start at once, after a new deployment or an order of the operator.
     mutating func reviveAll() {
-        for index in groups.indices {
-            groups[index].revive()
-            groups[index].trialFailures = 0
-        }
+        for index in groups.indices { groups[index].revive() }
     }
 
     /// The other ranks may end before the leader knows that a node is lost. That is no failure of the engine.
-    mutating func blameRecentFailures(on lost: [NodeID], at time: WallTime) {
+    mutating func blameRecentFailures(on lost: [NodeID], at time: LogTime) {
         for record in groups where record.failures > 0 {
             guard let failure = record.failureOfLatest, failure.cause.isFailure else { continue }
-            let isRecent = time - failure.time < timing.stableView
+            let isRecent =
+                record.ends.all.last.map { $0.cause == .failure && time - $0.time < timing.stableView } ?? false
             guard isRecent, let old = instance(record.id) else { continue }
             guard let rank = old.nodes.firstIndex(where: lost.contains) else { continue }
             // A failure on the lost node itself came before the loss, so it still counts.
@@ -134,13 +143,11 @@ extension ReplicatedState {
             let cause = EndCause(.nodeLost(place), diagnosis: failure.cause.diagnosis)
             update(old.id) { $0.stage = .ended(cause.reason) }
             update(old.name) {
-                $0.failures -= 1
-                $0.trialFailures = max($0.trialFailures - 1, 0)
                 $0.lastEnd = cause.reason
                 $0.isGivenUp = false
                 $0.lastFailure?.cause = cause
             }
-            changeSeries(of: old.name, at: time) { $0.remove(failure.cause) }
+            changeEnds(of: old.name, at: time) { $0.correct(failure.cause, to: cause) }
             taint(place.node, losses: losses(of: place.node) + 1, at: time)
         }
     }

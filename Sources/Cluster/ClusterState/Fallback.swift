@@ -7,36 +7,39 @@ import Supervision
 
 /// What the time of the return depends on.
 public struct FallbackRecord: Codable, Hashable, Sendable {
-    /// The returns in a row after which the fallback was soon needed again.
+    /// The returns in a row from a serving fallback that was soon needed again.
     public internal(set) var failedReturns = 0
     /// Since when the wanted deployment fits on the usable nodes. Nil while it does not.
-    public internal(set) var fitsSince: WallTime?
+    public internal(set) var fitsSince: LogTime?
     /// The launch with which the wanted revision was given up. Nil if that revision may return by itself.
     public internal(set) var givenUp: InstanceID?
+    /// When the leader last changed to a fallback or back.
+    var changedAt: LogTime?
+
+    /// Whether no return is planned, because it would only cost another outage.
+    public var stays: Bool { givenUp != nil || failedReturns >= Limits.failedReturns }
+
+    /// The nodes have changed, so one more return is worth a try.
+    mutating func noteOtherNodes() { failedReturns = min(failedReturns, Limits.failedReturns - 1) }
 }
 
-/// When the wanted deployment returns, by the clock of the leader.
+/// When the wanted deployment returns.
 public struct ReturnTimes: Hashable, Sendable {
     /// The time for a return that interrupts nothing.
-    let withoutInterruption: WallTime
+    let withoutInterruption: LogTime
     /// From this time on, the return may interrupt the service in a minute without requests.
-    public let earliest: WallTime
+    public let earliest: LogTime
     /// From this time on, the return no longer waits for such a minute.
-    public let latest: WallTime
+    public let latest: LogTime
 }
 
 extension ReplicatedState {
-    /// A return costs one load, so the fallback may first serve for the time of this many loads.
-    private static let loadsBeforeReturn = 10
-    /// How often failed returns may double the wait.
-    private static let returnDoublingLimit = 3
-
     /// Nil unless a fallback runs that will end by itself. Each failed return doubles the wait until `latest`.
     public var returnTimes: ReturnTimes? {
         guard isFallback, let since = fallback.fitsSince, let wanted = wantedRevision?.deployment else { return nil }
         let load = wanted.profile.roles.compactMap { expectedLoad(of: $0.role.group(0)) }.max()
-        let wait = max(timing.returnHold, (load ?? .zero) * Self.loadsBeforeReturn)
-        let backoffFactor: Int = 1 << min(fallback.failedReturns, Self.returnDoublingLimit)
+        let wait = Limits(timing, load: load).fallback
+        let backoffFactor: Int = 1 << min(fallback.failedReturns, Limits.failedReturns)
         let begin = since + wait * (backoffFactor - 1)
         return ReturnTimes(withoutInterruption: begin, earliest: begin + timing.returnHold, latest: begin + wait)
     }
@@ -48,6 +51,11 @@ extension ReplicatedState {
         return revisions.last { revision in
             workers.contains { $0.revision == revision.number } && isFallback(revision)
         }?.deployment
+    }
+
+    /// Whether an instance belongs to a fallback that has ended, while no engine takes new requests.
+    public func isFallbackThatBlocksService(_ instance: Instance) -> Bool {
+        isWanted && !isFallback && !isServing && revisions.contains { $0.number == instance.revision && isFallback($0) }
     }
 
     /// Whether the revision in force has ended a fallback that served.
@@ -64,15 +72,24 @@ extension ReplicatedState {
         return wanted == new
     }
 
+    /// The number of failed returns if a fallback is needed now.
+    private func failedReturns(at time: LogTime) -> Int {
+        let isSoon = fallback.changedAt.map { time - $0 < Limits.failureMemory } ?? false
+        if !isSoon, revisions.last?.isGood == true { return 0 }
+        guard isPlannedReturn else { return fallback.failedReturns }
+        // A return that the launch gate has stopped costs nothing, and the gate sees when the obstacle is gone.
+        let isCostly = !isServing || groups.contains { hasFailed($0.name) }
+        return isCostly ? fallback.failedReturns + 1 : max(fallback.failedReturns, 1)
+    }
+
     /// Changes to a fallback of the wanted revision, or back to that one. If nothing serves, all groups change at once.
     mutating func switchOver(to new: Deployment, _ stamp: Stamp) {
-        guard let wanted = wantedRevision, let last = revisions.last else { return }
+        guard let wanted = wantedRevision else { return }
+        let hopeless = (plan?.names ?? []).filter { restartRule(of: $0).condemnsLaunch }
         if !isFallback {
-            let hasReturnFailed = isOwnRevision && stamp.time - last.time < FailureSeries.memory
-            fallback.failedReturns = hasReturnFailed ? fallback.failedReturns + 1 : 0
-            fallback.givenUp = plan?.names.first { restartRule(of: $0).givesUp }.map { record(of: $0).id }
+            fallback.failedReturns = failedReturns(at: stamp.time)
+            fallback.givenUp = hopeless.first.map { record(of: $0).id }
         }
-        fallback.fitsSince = nil
         let isReturn = new == wanted.deployment
         let author: Revision.Author = isReturn ? .retry(of: wanted.number) : .fallback(of: wanted.number)
         if isServing {
@@ -81,7 +98,10 @@ extension ReplicatedState {
             hurry { _ in true }
             add(new, by: author, .atOnce, stamp)
         }
-        for index in groups.indices { groups[index].isGivenUp = false }
+        // The next variant may have a group with the same name, which gets its own attempts.
+        for record in groups where record.isGivenUp || hopeless.contains(record.name) {
+            update(record.name) { $0.revive() }
+        }
     }
 
     /// Changes to a fallback of the wanted revision. Groups that must end finish their requests.
@@ -89,7 +109,6 @@ extension ReplicatedState {
         guard let wanted = wantedRevision, let new = wanted.deployment.fallingBack(to: index) else {
             return
         }
-        fallback.fitsSince = nil
         add(new, by: .fallback(of: wanted.number), Strategy(), stamp)
     }
 

@@ -17,14 +17,12 @@ public struct GroupRecord: Hashable, Sendable {
     public var isStoppedByOperator = false
     /// Whether no launch follows until an operator acts or a node comes. See ``RestartRule``.
     public var isGivenUp = false
-    /// The number of failed launches in a row, under any revision. It determines the pause before the next one.
-    public var failures = 0
-    public var series = FailureSeries()
+    public var ends = EndHistory()
     /// The latest failure or node loss.
     public var lastFailure: GroupFailure?
     /// The number of launches after a failure, a lost node or a changed plan. Restarts by the operator do not count.
     public var restarts = 0
-    /// How long the last generation that served took from its launch until it served.
+    /// How long the last generation that served took for its load, as the node of rank 0 has measured it.
     public var lastLoad: Duration?
     /// The other cluster from which this group last took over engines. The generation numbers continue from there.
     public var formerCluster: ClusterNumber?
@@ -32,10 +30,6 @@ public struct GroupRecord: Hashable, Sendable {
     /// The fingerprints of the errors that the doctor's checks found while the group served. They block no launch of
     /// it.
     public var harmlessErrors: [String] = []
-    /// Whether it was failing when an operator changed the deployment, and has not served steadily since.
-    public var failedBeforeChange = false
-    /// Its failures in a row that the change on trial may have caused.
-    public var trialFailures = 0
 
     public init(name: GroupName) {
         self.name = name
@@ -59,13 +53,15 @@ public struct GroupRecord: Hashable, Sendable {
         return lastEnd.kind != .byOperator && lastEnd != .removed
     }
 
+    public var failures: Int { ends.failures }
+    public var failedBeforeChange: Bool { ends.failedBeforeChange }
+
     /// Whether it fails for reasons of its own, so that no change waits for it.
     public var isFailing: Bool { failedBeforeChange || failures > 1 }
 
     /// Forgets the failures, so that the group starts at once.
     mutating func revive() {
-        failures = 0
-        series = FailureSeries()
+        ends.forgive()
         isGivenUp = false
     }
 }

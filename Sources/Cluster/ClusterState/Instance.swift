@@ -87,6 +87,8 @@ public struct Instance: Hashable, Sendable {
     public internal(set) var launchedAt: WallTime?
     /// When it first answered.
     public internal(set) var servesSince: WallTime?
+    /// When it began to load, to get requests, or to get none. Nil for an adopted launch that still loads.
+    public internal(set) var stageSince: LogTime?
     /// The generation of the store's owner at its launch. Nil if the group shares no store.
     public internal(set) var storeGeneration: Generation?
     public internal(set) var pairing = Pairing()
@@ -124,6 +126,11 @@ public struct Instance: Hashable, Sendable {
     public var isAdmitted: Bool { stage == .serving || stage == .loading(needsTest: false) }
     /// Whether it gets requests only after a test.
     public var isPending: Bool { stage == .testing || stage == .loading(needsTest: true) }
+
+    mutating func enter(_ stage: Stage, _ stamp: Stamp) {
+        self.stage = stage
+        stageSince = stamp.time
+    }
 
     public func shard(_ rank: NodeRank) -> ShardID {
         ShardID(group: name, generation: generation, rank: rank)

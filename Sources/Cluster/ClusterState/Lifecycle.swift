@@ -23,7 +23,8 @@ extension ReplicatedState {
         var new = Instance(id: id, assignment: group, revision: revision, stage: stage)
         new.workers = group.role == .router ? initialWorkers : []
         new.sglang = sglang
-        new.launchedAt = stamp.time
+        new.launchedAt = stamp.wall
+        new.stageSince = stamp.time
         new.pairing.rule = transfer
         begin(id, new)
         // `sharesStore` is read after `begin`, because it depends on the `TransferRule` of the new instance.
@@ -39,7 +40,7 @@ extension ReplicatedState {
             $0.needsTest = needsTest
             if record.countsNextLaunchAsRestart { $0.restarts += 1 }
         }
-        restartHistory.launched(group.name, id.generation, epoch: epoch, stoppedAt: stoppedAt, at: stamp.time)
+        restartHistory.launched(group.name, id.generation, epoch: epoch, stoppedAt: stoppedAt, at: stamp.wall)
         note(stamp, .launched(group.name, id.generation, after: record.lastEnd))
     }
 
@@ -48,7 +49,7 @@ extension ReplicatedState {
     private func isUntestedEngine(_ group: Assignment, _ record: GroupRecord) -> Bool {
         guard group.role.isEngine else { return false }
         let isAddedGroup = record.generation == .none && provenRevision > 0
-        return record.needsTest || isChanged(group) || isAddedGroup
+        return record.needsTest || isChanged(group) || isAddedGroup || servingPredecessor(of: group.name) != nil
     }
 
     /// Takes over a generation whose launch was lost with disks. Without an assignment, the generation ends.
@@ -108,31 +109,31 @@ extension ReplicatedState {
         return lasting.map { PlannedWorker($0.assignment) }
     }
 
-    /// A loading instance answers.
-    public mutating func loaded(_ id: InstanceID, _ stamp: Stamp) {
+    /// A loading instance answers. `measured` is nil if the agent of rank 0 has not seen the whole load.
+    public mutating func loaded(_ id: InstanceID, in measured: Duration? = nil, _ stamp: Stamp) {
         guard var new = instance(id), case .loading(let needsTest) = new.stage else { return }
-        new.stage = needsTest ? .testing : .serving
-        new.servesSince = stamp.time
+        let load = measured ?? new.stageSince.map { max(stamp.time - $0, .zero) }
+        new.enter(needsTest ? .testing : .serving, stamp)
+        new.servesSince = stamp.wall
         update(id) { $0 = new }
-        let load = RestartRecord.time(from: new.launchedAt, to: stamp.time)
         let isService = !needsTest && !awaitsFirstAnswer(new)
         update(id.group) {
-            $0.lastLoad = load ?? $0.lastLoad
-            if isService { $0.series.noteService() }
+            $0.lastLoad = measured ?? $0.lastLoad ?? load
+            if isService { $0.ends.noteService() }
         }
         pairServes(new)
-        restartHistory.serves(id.group, id.generation, at: stamp.time)
+        restartHistory.serves(id.group, id.generation, at: stamp.wall)
         let restart = restartHistory.record(of: id.group, launched: id.generation)
         note(stamp, .ready(id.group, id.generation, load: load, restart: restart))
     }
 
     /// A tested or an ejected instance gets requests.
     mutating func admit(_ id: InstanceID, _ stamp: Stamp) {
-        update(id) { $0.stage = .serving }
+        update(id) { $0.enter(.serving, stamp) }
         let isService = instance(id).map(awaitsFirstAnswer) == false
         update(id.group) {
             $0.needsTest = false
-            if isService { $0.series.noteService() }
+            if isService { $0.ends.noteService() }
         }
         note(stamp, .admitted(id))
     }
@@ -143,7 +144,7 @@ extension ReplicatedState {
     /// An instance has failed its tests, and gets no requests until `admit`.
     mutating func eject(_ id: InstanceID, _ finding: CanaryFinding, _ stamp: Stamp) {
         update(id) {
-            $0.stage = .ejected(finding)
+            $0.enter(.ejected(finding), stamp)
             $0.ejections = min($0.ejections, Self.ejectionCountLimit) + 1
         }
         note(stamp, .ejected(id, finding))
@@ -164,7 +165,7 @@ extension ReplicatedState {
     }
 
     mutating func withdraw(_ id: InstanceID, _ stamp: Stamp) {
-        update(id) { $0.stage = .withdrawn }
+        update(id) { $0.enter(.withdrawn, stamp) }
         note(stamp, .withdrawn(id))
     }
 
@@ -233,15 +234,17 @@ extension ReplicatedState {
         }
         if old.isCurrent {
             update(id.group) { $0.lastEnd = cause.reason }
-            if cause.isFailure { countFailure(of: old, cause, at: stamp.time) }
+            recordEnd(of: old, cause, at: stamp.time)
             openRestart(of: old, cause, failedAt: failedAt, stamp)
         }
         // Clients notice the failure of a retired instance too, so it counts as that of its group.
         if old.isCurrent || old.takesTraffic {
             noteLoss(of: old, cause.reason, at: stamp.time)
             if !cause.reason.leavesEngineHealthy {
-                var failure = GroupFailure(of: id.generation, cause, at: stamp.time)
-                failure.isAtFirstTest = awaitsFirstAnswer(old) && (workers + [old]).canServe && old.hasLoaded
+                var failure = GroupFailure(of: id.generation, cause, at: stamp.wall)
+                // A test needs a partner, which the same test may just have ended.
+                let hadPartner = instances.filter { $0.servesSince != nil }.canServe
+                failure.isAtFirstTest = awaitsFirstAnswer(old) && hadPartner && old.hasLoaded
                 update(id.group) { $0.lastFailure = failure }
             }
         }
@@ -258,7 +261,7 @@ extension ReplicatedState {
             number: nextSequence, group: old.name, ended: old.generation, epoch: epoch,
             reason: cause.reason, failure: cause.diagnosis?.kind, die: cause.diagnosis?.die,
             isOrdered: isOrderedEnd(of: old, cause),
-            leader: restartHistory.leader, failedAt: failedAt, detectedAt: stamp.time)
+            leader: restartHistory.leader, failedAt: failedAt, detectedAt: stamp.wall)
         restartHistory.ended(restart, hasServed: old.servesSince != nil)
     }
 
@@ -273,7 +276,7 @@ extension ReplicatedState {
     }
 
     /// Counts the end of an engine against the node whose loss caused it.
-    private mutating func noteLoss(of old: Instance, _ reason: EndReason, at time: WallTime) {
+    private mutating func noteLoss(of old: Instance, _ reason: EndReason, at time: LogTime) {
         let node: NodeID? =
             switch reason {
             case .accused(let place, _): place.node

@@ -45,7 +45,7 @@ public struct Maintenance: Codable, Hashable, Sendable {
     /// The index of the fallback that serves meanwhile.
     public var fallback: Int?
     /// Nil if nobody carries the maintenance out.
-    public internal(set) var renewedAt: WallTime?
+    public internal(set) var renewedAt: LogTime?
 
     public init(id: String, nodes: [NodeID]) {
         self.id = id

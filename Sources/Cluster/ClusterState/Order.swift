@@ -90,7 +90,9 @@ extension ReplicatedState {
         switch order {
         case .apply(let new, let strategy): return deploy(new, strategy, stamp)
         case .scale(let counts, let strategy): return scale(counts, strategy, stamp)
-        case .members(let change): return apply(change, stamp)
+        case .members(let change):
+            if let refusal = apply(change, stamp) { return refusal }
+            fallback.noteOtherNodes()
         case .stop(let group, let strategy): stop(group, atOnce: strategy.isAtOnce, stamp)
         case .start(let group): setWanted(group, true, stamp)
         case .restart(let group, let strategy): restart(group, strategy, stamp)
@@ -174,5 +176,6 @@ extension ReplicatedState {
             if case .failures(let group) = taint.cause { update(group) { $0.revive() } }
         }
         taints.removeAll { $0.node == node }
+        fallback.noteOtherNodes()
     }
 }

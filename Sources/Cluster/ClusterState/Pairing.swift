@@ -153,8 +153,8 @@ extension ReplicatedState {
         let rules = instances.compactMap { $0.isRunning ? $0.pairing.rule : nil }
         guard rules.isEmpty else { return rules.contains(where: \.sharesStore) }
         let launches = instances.filter { $0.assignment.store != nil && $0.role.isEngine }
-        let never = WallTime(millisecondsSinceEpoch: .min)
-        let lastLaunch = launches.max { ($0.launchedAt ?? never) < ($1.launchedAt ?? never) }
+        let never = LogTime(stored: WallTime(millisecondsSinceEpoch: .min))
+        let lastLaunch = launches.max { ($0.stageSince ?? never) < ($1.stageSince ?? never) }
         return lastLaunch?.pairing.rule?.sharesStore ?? true
     }
 

@@ -7,15 +7,15 @@ import Supervision
 public struct Pause: Codable, Hashable, Sendable {
     public let since: WallTime
     /// Nil if it lasts until `resume`.
-    public let until: WallTime?
+    public let until: LogTime?
     public let askedBy: Requester?
 }
 
 // The events have the form `external`, because an agent of 2.0.0 could not read a new one.
 extension ReplicatedState {
     mutating func pause(for time: Duration?, _ stamp: Stamp) {
-        pause = Pause(since: pause?.since ?? stamp.time, until: time.map { stamp.time + $0 }, askedBy: stamp.askedBy)
-        let limit = pause?.until.map { " until \($0.secondText)" } ?? ""
+        pause = Pause(since: pause?.since ?? stamp.wall, until: time.map { stamp.time + $0 }, askedBy: stamp.askedBy)
+        let limit = time.map { " until \((stamp.wall + $0).secondText)" } ?? ""
         note(stamp, .ordered(.external("a pause of all repairs" + limit)))
     }
 

@@ -91,6 +91,8 @@ private struct Table: Sendable {
         row("maintenance", \.maintenance),
         row("pause", \.pause),
         row("fallback", \.fallback) { counterError(UInt64(truncatingIfNeeded: $0.failedReturns)) },
+        row("clock", \.clock),
+        list("wait", \.waits, key: { $0.key }),
         row("term", \.electedTerm),
         row("leader", \.restartHistory.leader),
         row("present", \.present),

@@ -28,7 +28,7 @@ extension ReplicatedState {
 }
 
 extension GroupRecord {
-    /// `series` stays, because the restart rule compares its lines. No view shows them.
+    /// `ends` stays, because the restart rule compares its lines. No view shows them.
     fileprivate var withoutEngineText: GroupRecord {
         var record = self
         record.lastEnd = lastEnd?.withoutEngineText

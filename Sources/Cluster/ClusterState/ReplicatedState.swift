@@ -22,6 +22,10 @@ public struct ReplicatedState: Hashable, Sendable {
     public internal(set) var maintenance: Maintenance?
     public internal(set) var pause: Pause?
     public internal(set) var fallback = FallbackRecord()
+    /// Nil before the first stamp.
+    public internal(set) var clock: LogClock?
+    /// Sorted by key.
+    public internal(set) var waits: [WaitStart] = []
     public internal(set) var roster = Roster()
     /// The newest term whose leader is known; 0 before the first.
     public internal(set) var electedTerm: UInt64 = 0
@@ -139,19 +143,6 @@ public struct HeldRank: Codable, Hashable, Sendable {
     public init(_ rank: NodeRank, of group: GroupName) {
         self.group = group
         self.rank = rank
-    }
-}
-
-/// When a change is made, and for whom.
-public struct Stamp: Hashable, Sendable {
-    /// By the clock of the leader.
-    public let time: WallTime
-    /// Nil if the leader has decided by itself.
-    public let askedBy: Requester?
-
-    public init(_ time: WallTime, askedBy: Requester? = nil) {
-        self.time = time
-        self.askedBy = askedBy
     }
 }
 

@@ -62,15 +62,9 @@ public struct RestartRecord: Codable, Hashable, Sendable {
     public var total: Duration? { Self.time(from: failedAt ?? detectedAt, to: readyAt) }
 
     static func time(from start: WallTime?, to end: WallTime?) -> Duration? {
-        guard let start, let end else { return nil }
-        let (milliseconds, overflows) = end.millisecondsSinceEpoch.subtractingReportingOverflow(
-            start.millisecondsSinceEpoch)
-        guard !overflows, (0...Self.longest).contains(milliseconds) else { return nil }
-        return .milliseconds(milliseconds)
+        guard let start, let end, start <= end else { return nil }
+        return .nanoseconds((end - start).nanoseconds)
     }
-
-    /// About a year, in milliseconds. A longer time shows that a clock was changed.
-    private static let longest: Int64 = 366 * 86_400_000
 }
 
 /// How often a group has ended, and how long its repairs took.

@@ -218,11 +218,16 @@ extension ReplicatedState {
         let changesOnlyPolicy = old == new
         let keepsStrategy = changesOnlyPolicy && provenRevision != revision && !wanted.isAtOnce
         let fallback = keepsFallback(new) ? deployment?.profile : nil
-        markFailingGroups()
+        let givenUp = self.fallback.givenUp
+        for group in plan?.groups ?? [] where isDownByFault(group) {
+            recordObstacle(to: group.name, among: [], at: stamp.time)
+        }
+        for index in groups.indices { groups[index].ends.noteChange() }
         add(new, by: .order(stamp.askedBy), keepsStrategy ? strategy : wanted, stamp)
         forgetStops(outside: new)
         reviveAll()
         stay(on: fallback, stamp)
+        if isFallback { self.fallback.givenUp = givenUp }
         return nil
     }
 
@@ -242,11 +247,14 @@ extension ReplicatedState {
                 .deployed(revision: number, profile: name, atOnce: strategy.isAtOnce)
             }
         switch author {
-        case .order, .undo: fallback.givenUp = nil
-        case .file, .fallback, .retry: break
+        case .order, .undo: fallback = FallbackRecord()
+        case .fallback, .retry:
+            fallback.fitsSince = nil
+            fallback.changedAt = stamp.time
+        case .file: break
         }
         revisions.append(
-            Revision(number: number, time: stamp.time, author: author, deployment: new, strategy: strategy))
+            Revision(number: number, time: stamp.wall, author: author, deployment: new, strategy: strategy))
         note(stamp, event)
         trimHistory()
         invariant(revision == number, "the history dropped revision \(number), which is in force")

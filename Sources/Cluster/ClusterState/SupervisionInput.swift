@@ -6,19 +6,18 @@ import Profiles
 public import Supervision
 
 extension ReplicatedState {
-    /// How long a group waits for a silent node.
-    public func patience(of group: GroupName) -> Duration {
-        timing.patience(forLoad: expectedLoad(of: group))
-    }
+    public func limits(of group: GroupName) -> Limits { Limits(timing, load: expectedLoad(of: group)) }
 
     var hasSpare: Bool { plan?.spares.isEmpty == false }
 
     /// The input of the `GroupMachine` of an instance.
     public func view(of instance: Instance, ranks: [RankView]) -> GroupView {
         var view = GroupView(ranks: ranks)
+        view.group = instance.name
+        view.generation = instance.generation
         view.hasLoaded = instance.hasLoaded || !instance.role.isEngine
         view.takesTraffic = instance.takesTraffic
-        view.repeatsRestart = record(of: instance.name).series.failedTests > 0 && !hasSpare
+        view.repeatsRestart = record(of: instance.name).ends.failedTests > 0 && !hasSpare
         // The end of a store ends the engines that use it.
         let costliest = instance.role == .store ? Role.decode.group(0) : instance.name
         view.load = instance.role == .router ? nil : expectedLoad(of: costliest)
@@ -37,7 +36,7 @@ extension ReplicatedState {
             return running.contains { other in
                 let isPartner = other.role != instance.role && other.role != .router
                 guard isPartner, other.has(node) else { return false }
-                return absence.duration < patience(of: other.name) * 2
+                return absence.duration < limits(of: other.name).patience * 2
             }
         }
     }

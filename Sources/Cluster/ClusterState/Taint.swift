@@ -59,9 +59,9 @@ public struct Taint: Codable, Hashable, Sendable {
     public let node: NodeID
     public internal(set) var cause: Cause
     /// When it was set or renewed.
-    public internal(set) var since: WallTime
+    public internal(set) var since: LogTime
     /// Nil if it lasts until an operator removes it, while its node is away, or as long as its finding.
-    public internal(set) var until: WallTime?
+    public internal(set) var until: LogTime?
     /// For `failures`: how often the node has had this taint before.
     var repeats: Int?
     /// For `gate`: the shard whose processes do not end. The taint lasts as long as they do.
@@ -95,7 +95,7 @@ public struct Taint: Codable, Hashable, Sendable {
     }
 
     /// Whether an engine that serves steadily on the node refutes it.
-    func endsWithService(at time: WallTime) -> Bool {
+    func endsWithService(at time: LogTime) -> Bool {
         isSuspicion && stuckShard == nil && isInForce(at: time)
     }
 
@@ -121,17 +121,14 @@ public struct Taint: Codable, Hashable, Sendable {
     }
 
     /// Whether it has not expired, or not for longer than `margin`.
-    public func isInForce(at time: WallTime, margin: Duration = .zero) -> Bool {
+    public func isInForce(at time: LogTime, margin: Duration = .zero) -> Bool {
         guard let until else { return true }
-        // The clock of a new leader may be behind `since`. The absolute difference limits the taint then too.
-        let age = max(time - since, since - time)
-        let lifetime = until - since
-        return age < lifetime + margin
+        return time < until + margin
     }
 }
 
 extension ReplicatedState {
-    public func taints(of node: NodeID, at time: WallTime) -> [Taint] {
+    public func taints(of node: NodeID, at time: LogTime) -> [Taint] {
         taints.filter { $0.node == node && $0.isInForce(at: time) }
     }
 
@@ -165,7 +162,7 @@ extension ReplicatedState {
 
     /// Adds a taint, or replaces the one with its key.
     mutating func taint(
-        _ node: NodeID, _ cause: Taint.Cause, at time: WallTime, for duration: Duration? = nil,
+        _ node: NodeID, _ cause: Taint.Cause, at time: LogTime, for duration: Duration? = nil,
         repeats: Int? = nil, stuckShard: ShardID? = nil
     ) {
         guard roster.contains(node) || !roster.isAgreed else { return }
@@ -187,11 +184,11 @@ extension ReplicatedState {
 
     private static func suspicionTime(repeats: Int) -> Duration {
         invariant((0...repeatLimit).contains(repeats), "the time of a taint cannot double \(repeats) times")
-        return FailureSeries.memory * (1 << repeats)
+        return Limits.failureMemory * (1 << repeats)
     }
 
     /// Sets or renews the taint of a suspect. It lasts twice as long each time that it returns.
-    mutating func suspect(_ node: NodeID, of group: GroupName, at time: WallTime) {
+    mutating func suspect(_ node: NodeID, of group: GroupName, at time: LogTime) {
         var repeats = 0
         for old in taints where old.node == node {
             guard case .failures = old.cause else { continue }
@@ -203,7 +200,7 @@ extension ReplicatedState {
     }
 
     /// Removes the selected `failures` taints. An expired one stays, because it makes the next one longer.
-    mutating func removeSuspicions(at time: WallTime, where isSelected: (Taint) -> Bool) {
+    mutating func removeSuspicions(at time: LogTime, where isSelected: (Taint) -> Bool) {
         taints.removeAll {
             guard case .failures = $0.cause else { return false }
             return $0.isInForce(at: time) && isSelected($0)
@@ -224,14 +221,14 @@ extension ReplicatedState {
     }
 
     /// The node must stay for some time before groups load on it again. That time begins when it is back.
-    mutating func taint(_ node: NodeID, losses: Int, at time: WallTime) {
-        let hold = present.contains(node) ? timing.returnHold(afterLosses: losses) : nil
+    mutating func taint(_ node: NodeID, losses: Int, at time: LogTime) {
+        let hold = present.contains(node) ? Limits(timing).returnedNode(losses: losses) : nil
         taint(node, .losses(losses), at: time, for: hold)
     }
 
-    mutating func removeExpiredTaints(at time: WallTime) {
+    mutating func removeExpiredTaints(at time: LogTime) {
         // A series of losses ends when the node has stayed for longer than the longest wait.
-        let memory = timing.returnHold(afterLosses: .max)
+        let memory = Limits(timing).returnedNode(losses: .max)
         func isOver(_ taint: Taint) -> Bool {
             switch taint.cause {
             case .losses: !taint.isInForce(at: time, margin: memory)

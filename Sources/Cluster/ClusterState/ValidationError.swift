@@ -38,10 +38,9 @@ extension Order {
 extension GroupRecord {
     var validationError: ValidationError? {
         if let error = name.validationError { return error }
-        // A negative count becomes a huge one, so it is refused too.
-        let seriesCount = UInt64(truncatingIfNeeded: series.count)
-        let failedStarts = UInt64(truncatingIfNeeded: series.failedStarts)
-        return counterError(generation.value, lastGeneration.value, seriesCount, failedStarts)
+        let areEndsValid =
+            ends.all.count <= EndHistory.limit && ends.all.allSatisfy { (1..<1 << 40).contains($0.count) }
+        return areEndsValid ? counterError(generation.value, lastGeneration.value) : .counterTooHigh
     }
 }
 

@@ -39,7 +39,7 @@ extension ShardReport: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
             shard, state, processID, since, reason, logTail, endedAt, progress, formerCluster,
-            blocked, address, workers, work)
+            blocked, address, workers, work, loadTime, hasBooted)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -54,6 +54,13 @@ extension ShardReport: CBORRecord {
         address = try fields.next()
         workers = try fields.next()
         work = try fields.next()
+        guard !fields.isAtEnd else {
+            // 2.1.0 tells only that nobody has seen the end.
+            hasBooted = reason == .exited(.unknown)
+            return
+        }
+        loadTime = try fields.next()
+        hasBooted = try fields.next()
     }
 }
 

@@ -108,10 +108,12 @@ extension YAMLReader {
 
 extension Policy: Codable {
     /// All settings, including those that have their default value.
-    /// The defaults of `fallback_return` and `random_weights` are left out, because an agent of 2.0.0 refuses these
-    /// settings.
+    /// The defaults of settings that came after 2.0.0 are left out, because an older agent refuses them.
     var settings: JSONValue {
-        let durations = Timing.durations.map {
+        let later = Timing.durations.dropFirst(Timing.firstDurations).filter {
+            timing[keyPath: $0.value] != Timing()[keyPath: $0.value]
+        }
+        let durations = (Array(Timing.durations.prefix(Timing.firstDurations)) + later).map {
             JSONValue.Member($0.key, .string(timing[keyPath: $0.value].shortForm))
         }
         let others: [JSONValue.Member] = [

@@ -17,8 +17,8 @@ public indirect enum EndReason: Codable, Hashable, Sendable {
     /// The rank that was seen to fail only reports that another one failed before it, and this one is absent.
     case accused(RankPlace, seen: EndReason)
     /// The node was unreachable for too long. `hostAnswers`: only its agent is gone. `stalledFor` is set if the wait
-    /// ended because loading made no progress.
-    case nodeLost(RankPlace, hostAnswers: Bool = false, stalledFor: Duration? = nil)
+    /// ended because loading made no progress. `hasBooted`: the node is back without its processes.
+    case nodeLost(RankPlace, hostAnswers: Bool = false, stalledFor: Duration? = nil, hasBooted: Bool? = nil)
     /// A rank failed soon after the node of another one became unreachable.
     case failedAfterLoss(of: RankPlace, RankProblem)
     case planChanged
@@ -82,7 +82,7 @@ public indirect enum EndReason: Codable, Hashable, Sendable {
         switch self {
         case .rankFailed(let problem, _, _): problem.place
         case .loadStalled(let place, _, _, _), .canaryFailed(let place, _), .accused(let place, _),
-            .nodeLost(let place, _, _), .failedAfterLoss(let place, _), .forcedOut(let place),
+            .nodeLost(let place, _, _, _), .failedAfterLoss(let place, _), .forcedOut(let place),
             .revoked(let place):
             place
         case .planChanged, .deploymentChanged, .workersChanged, .removed, .drained, .launchLost,

@@ -5,6 +5,9 @@ public import Base
 
 /// A running generation as its leader sees it at one moment.
 public struct GroupView: Hashable, Sendable {
+    /// They name its waits in the ``Stopwatch``.
+    public var group: GroupName?
+    public var generation = Generation.none
     /// Whether this generation has loaded, or would lose no loading progress if it ended.
     public var hasLoaded = false
     /// Whether no request is answered until this group serves.

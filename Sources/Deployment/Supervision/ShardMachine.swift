@@ -91,6 +91,7 @@ public struct ShardMachine: Hashable, Sendable {
     public private(set) var nextDeadline: Instant?
     /// When the engine's process started or was adopted.
     private var loadingSince: Instant?
+    private var isAdopted = false
     /// When the agent first read in the log that the engine serves. After a restart of the agent this can be later than
     /// the event itself.
     private var loggedReadyAt: Instant?
@@ -157,9 +158,13 @@ public struct ShardMachine: Hashable, Sendable {
         case .prepared(let obstacle): prepared(obstacle, at: now)
         case .refused(let reason): gone(.exited, reason, at: nil)
         case .started(let processID): running(processID, at: now)
-        case .adopted(let processID): running(processID, at: now)
+        case .adopted(let processID):
+            isAdopted = true
+            running(processID, at: now)
         case .lingers(let processIDs): lose(.unkillable(processIDs: processIDs), at: nil)
         case .exited(let status, let endedAt, let logTail):
+            // A new agent finds neither the processes nor a record of their end.
+            if report.state == .waiting, status == .unknown { report.hasBooted = true }
             // After a `loss`, the shard has failed before its main process exited.
             let first = loss == nil ? endedAt : [report.endedAt, endedAt].compactMap { $0 }.min()
             gone(.exited, .exited(status, after: loss), at: first, logTail: logTail)
@@ -279,6 +284,7 @@ public struct ShardMachine: Hashable, Sendable {
         guard loss == nil else { return }
         switch (report.state, result) {
         case (.loading, .answers), (.ready, .answers), (.unresponsive, .answers):
+            if report.state == .loading, !isAdopted { report.loadTime = loadingSince.map { now - $0 } }
             report.state = .ready
             report.reason = nil
             failing = nil

@@ -4,22 +4,75 @@
 public import Base
 import Diagnosis
 
+/// What one end says about the nodes of its generation.
+public struct NodeEvidence: Codable, Hashable, Sendable {
+    /// The nodes of the generation, by rank.
+    let nodes: [NodeID]
+    /// Whether the generation has failed before it got requests.
+    let isStart: Bool
+    public let time: LogTime
+    /// Whether test requests have ended it.
+    let isTest: Bool
+    let outlook: FailureKind.Outlook
+    /// The node that the logs name. Nil if they name none, or several.
+    let faultyNode: NodeID?
+    /// The nodes of which one may be at fault, if there is no `faultyNode`.
+    var possibleNodes: [NodeID]?
+    /// Equal for two reports of the same failure. Nil for an accident, which says nothing about the next start.
+    let signature: String?
+
+    public init(_ cause: EndCause, on nodes: [NodeID], isStart: Bool, at time: LogTime) {
+        self.nodes = nodes
+        self.isStart = isStart
+        self.time = time
+        isTest = if case .canaryFailed = cause.reason { true } else { false }
+        outlook = cause.diagnosis?.outlook ?? .mayHeal
+        let causes = cause.possibleNodes(among: nodes, isCrash: !isStart && !isTest)
+        faultyNode = causes.count == 1 ? causes[0] : nil
+        possibleNodes = causes.count > 1 ? causes : nil
+        if let diagnosis = cause.diagnosis {
+            signature = diagnosis.isAccident ? nil : diagnosis.signature
+        } else {
+            // Two loads that stall without a log line count as the same failure.
+            signature = String()
+        }
+    }
+
+    /// One of these nodes may be the reason.
+    public init(among nodes: [NodeID], at time: LogTime) {
+        self.nodes = nodes
+        self.time = time
+        possibleNodes = nodes
+        isStart = true
+        isTest = false
+        outlook = .mayHeal
+        faultyNode = nil
+        signature = nil
+    }
+
+    func with(_ cause: EndCause) -> Self {
+        Self(cause, on: nodes, isStart: isStart, at: time)
+    }
+
+    func isSame(as other: Self) -> Bool {
+        signature != nil && signature == other.signature
+    }
+}
+
 /// What the recent failures of all groups say against the nodes.
 public struct Suspicion: Sendable {
-    private typealias Failure = FailureSeries.Failure
-
     /// A node with so many points is a suspect, and gets a taint.
     public static let threshold = 3
     /// What a failure gives to the only node that may have caused it, and to each of several.
     private static let pointsAlone = 2
     private static let pointsAmongSeveral = 1
 
-    private let failures: [Failure]
+    private let failures: [NodeEvidence]
     /// A node without points is missing.
     public private(set) var points: [NodeID: Int] = [:]
 
-    public init(_ series: [FailureSeries], at now: WallTime) {
-        failures = series.flatMap(\.failures).filter { now - $0.time < FailureSeries.memory }
+    public init(_ histories: [EndHistory], at now: LogTime) {
+        failures = histories.flatMap(\.evidence).filter { now - $0.time < Limits.failureMemory }
         var shares: [NodeID: [Int]] = [:]
         for failure in failures {
             let nodes = nodes(of: failure)
@@ -44,7 +97,7 @@ public struct Suspicion: Sendable {
 
     /// The suspect that explains most other failures too. Without it, nodes that always fail together would never be
     /// parted.
-    private func likeliestNode(of failure: Failure) -> NodeID? {
+    private func likeliestNode(of failure: NodeEvidence) -> NodeID? {
         nodes(of: failure).filter { points[$0, default: 0] >= Self.threshold }
             .max { points[$0, default: 0] < points[$1, default: 0] }
     }
@@ -53,7 +106,7 @@ public struct Suspicion: Sendable {
     public var suspects: [NodeID] { points.filter { $0.value >= Self.threshold }.keys.sorted() }
 
     /// The nodes that may have caused a failure.
-    private func nodes(of failure: Failure) -> [NodeID] {
+    private func nodes(of failure: NodeEvidence) -> [NodeID] {
         guard let named = failure.faultyNode else { return failure.possibleNodes ?? [] }
         let same = failures.filter(failure.isSame)
         if same.allSatisfy({ $0.faultyNode == named }) { return [named] }
@@ -65,11 +118,11 @@ public struct Suspicion: Sendable {
         }
     }
 
-    /// How many engines have crashed under traffic like the last one of `series`. Nil if that does not point to a
+    /// How many engines have crashed under traffic like the last one of `ends`. Nil if that does not point to a
     /// request.
-    public func crashes(likeLastOf series: FailureSeries) -> Int? {
+    public func crashes(likeLastOf ends: EndHistory) -> Int? {
         let crashes = failures.filter { !$0.isStart && !$0.isTest }
-        guard let last = series.failures.last, crashes.contains(last) else { return nil }
+        guard let last = ends.evidence.last, crashes.contains(last) else { return nil }
         let count = crashes.count { $0.signature == last.signature }
         // If a node may explain the crashes, one more is needed.
         let needed = nodes(of: last).isEmpty ? 2 : 3

@@ -1,5 +1,5 @@
 // The time limits that an operator can set. They are part of the deployment, so every node and every leader uses the
-// same ones.
+// same ones. Limits.swift derives the limits of the waits from them.
 
 public import Base
 
@@ -33,6 +33,10 @@ public struct Timing: Hashable, Sendable {
     /// serve as long after a failure before a rollout goes on.
     /// It is also the shortest wait before an idle fallback ends.
     public var returnHold: Duration = .seconds(60)
+    /// The upper limits of the waits that grow with a measured load: a quarter of a load, one load, and ten loads.
+    public var patienceLimit: Duration = .seconds(120)
+    public var loadWaitLimit: Duration = .seconds(15 * 60)
+    public var returnLimit: Duration = .seconds(3600)
     /// How often to send a test request along each route. Nil turns this off.
     public var canaryInterval: Duration? = .seconds(10)
     /// After this number of failures in a row, the fallback runs. A revision that has never served is given up then.
@@ -49,27 +53,6 @@ public struct Timing: Hashable, Sendable {
         }
     }
 
-    /// How long a group may be silent before it ends. The end costs a load, so the wait grows with the measured `load`.
-    public func patience(forLoad load: Duration?) -> Duration {
-        max(stableView, (load ?? .zero) / 4)
-    }
-
-    /// How long a group may give no token while it may still work. That is one load, and by default at least five
-    /// minutes.
-    public func patienceWithoutProof(forLoad load: Duration?) -> Duration {
-        max(unresponsiveAfter * 5, load ?? .zero)
-    }
-
-    /// How long the processes of an ended generation may stay. Rank 0 and the other ranks get `stopGrace` one after the
-    /// other.
-    public var exitLimit: Duration { max(unresponsiveAfter, stopGrace * 2 + .seconds(20)) }
-
-    /// How long a node must be back. From the third loss in a series, each makes the time four times as long, up to 64
-    /// times.
-    public func returnHold(afterLosses losses: Int) -> Duration {
-        returnHold * (1 << (2 * (min(max(losses, 2), 5) - 2)))
-    }
-
     /// The durations that cannot be turned off, by their names in a file.
     public static var durations: KeyValuePairs<String, WritableKeyPath<Timing, Duration>> {
         [
@@ -78,8 +61,12 @@ public struct Timing: Hashable, Sendable {
             "obstacle_limit": \.obstacleLimit, "backoff_initial": \.backoffInitial,
             "backoff_limit": \.backoffLimit, "settle_after": \.settleAfter,
             "plan_grace": \.planGrace, "return_hold": \.returnHold, "drain_timeout": \.drainTimeout,
+            "patience_limit": \.patienceLimit, "load_wait_limit": \.loadWaitLimit, "return_limit": \.returnLimit,
         ]
     }
+
+    /// 2.1.0 knows only so many of `durations`.
+    public static let firstDurations = 12
 
     /// A shorter time would let timers spin. A longer one could overflow an instant.
     public static let durationRange = Duration.milliseconds(100)...(.seconds(365 * 86400))

@@ -21,6 +21,8 @@ struct ClusterKnowledge: NodePart, Sendable {
     private(set) var findings: [NodeID: NodeLogFindings] = [:]
     /// The last inventory that each node sent. The entry of a dead node is kept.
     private(set) var inventories: [NodeID: SentInventory] = [:]
+    /// The instances that ran on each node when its last inventory came.
+    private(set) var inventoried: [NodeID: [InstanceID]] = [:]
     /// `inventories`, as far as this version can read them.
     private(set) var examinations: [NodeID: NodeExamination] = [:]
     /// When an operator has last told this leader to start the whole deployment.
@@ -41,6 +43,7 @@ struct ClusterKnowledge: NodePart, Sendable {
             for node in view.contacts.everyone.map(\.node) where !new.contacts.contains(node) {
                 forgetReports(of: node)
                 inventories[node] = nil
+                inventoried[node] = nil
                 examinations[node] = nil
             }
         }
@@ -61,6 +64,9 @@ struct ClusterKnowledge: NodePart, Sendable {
             guard findings[sender] != reported else { return }
             findings[sender] = reported
         case .inventory(let reported):
+            if inventories[sender] != reported {
+                inventoried[sender] = state.running.filter { $0.has(sender) }.map(\.id)
+            }
             inventories[sender] = reported
             examinations[sender] = try? reported.document.value(as: NodeExamination.self)
         default: break

@@ -75,7 +75,7 @@ struct Controller: Sendable {
         survey.observe(cluster, into: &seen)
         idle.update(cluster)
         seen.isIdle = idle.isIdle
-        let decision = reconciler.reconcile(cluster.state, seen, at: cluster.wall)
+        let decision = reconciler.reconcile(cluster.state, seen, at: cluster.stamp)
         instanceFacts = seen.instances
         planWait = planWait(decision, seen)
         decisionDue = decision.dueIn.map { cluster.now + $0 }
@@ -94,12 +94,13 @@ struct Controller: Sendable {
     /// Proposes at most one transaction. A change by `recordMembers` or `seed` goes first and alone, because `decided`
     /// was computed without it. Otherwise the oldest order and the leader's own changes take turns.
     private mutating func commit(_ decided: ReplicatedState?, _ record: OutageRecorder.Record?) {
-        let stamp = Stamp(cluster.wall)
+        let stamp = cluster.stamp
         var next = cluster.state
         roster.recordMembers(cluster, in: &next)
         // The leader's file seeds the first deployment. After that, only an operator changes it.
         next.seed(cluster.configuration.deployment, from: cluster.local, stamp)
         guard next == cluster.state else {
+            if cluster.state.runningClock == nil { next.restartWaits(stamp) }
             steps.commit(next)
             return
         }
@@ -108,7 +109,8 @@ struct Controller: Sendable {
             next.recordService(record.service, record.capacity, since: record.since, stamp)
         }
         next.countFailedRequests(failures.unrecorded)
-        let hasChange = decided != nil || record != nil || failures.unrecorded > 0
+        next.recordWaits(observer.lastingWaits, stamp)
+        let hasChange = next != cluster.state || isStampDue
         let mayCommitOrder = isOrdersTurn || !hasChange
         if mayCommitOrder, !orders.isEmpty {
             orders.commitNext(cluster, steps: &steps)
@@ -119,6 +121,16 @@ struct Controller: Sendable {
             steps.commit(next)
             logNewSuspects(in: next)
         }
+    }
+
+    /// A cluster in which nothing waits writes nothing.
+    private var isStampDue: Bool {
+        let hasDeadline = decisionDue ?? observer.nextDeadline ?? gates.nextDeadline != nil
+        guard
+            hasDeadline
+                || cluster.state.taints.contains(where: { $0.until != nil && $0.isInForce(at: cluster.stamp.time) })
+        else { return false }
+        return cluster.stamp.time - cluster.state.lastStamp.time >= LogClock.interval
     }
 
     private mutating func logNewSuspects(in next: ReplicatedState) {
@@ -134,7 +146,7 @@ struct Controller: Sendable {
         case .invalid(let error): return .invalid(error)
         case .absentNodes:
             let absent = seen.members.map(\.node).filter { seen.absences[$0] != nil }
-            return .absentNodes(absent, until: cluster.wall.second(of: cluster.planGraceEnd, at: cluster.now))
+            return .absentNodes(absent, until: (cluster.wall + (cluster.timing.planGrace - seen.unplannedFor)).second)
         case nil: return OrphanGenerations(cluster: cluster).waitBeforeFirstPlan
         }
     }
@@ -209,7 +221,8 @@ struct Controller: Sendable {
     /// This node was suspended and received no messages. This time does not count against other nodes.
     mutating func wasSuspended(for duration: Duration, until now: Instant) {
         cluster.wasSuspended(until: now)
-        observer.wasSuspended(for: duration)
+        // The probes are outdated. A new observer continues from the agreed starts, as that of a new leader does.
+        if duration > cluster.configuration.reportInterval { observer = Observer() }
     }
 
     /// Handles the answer of a node to a question of the gate.
@@ -227,6 +240,6 @@ struct Controller: Sendable {
         current.view = view
         var seen = ReportReading(cluster: current).nodes
         seen.instances = instanceFacts
-        return OrderAdmission(cluster: current, nodes: SchedulerInput(view.agreed.state, seen, at: view.wall))
+        return OrderAdmission(cluster: current, nodes: SchedulerInput(view.agreed.state, seen, at: current.stamp))
     }
 }

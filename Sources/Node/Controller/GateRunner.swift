@@ -14,12 +14,9 @@ import WireProtocol
 struct GateRunner: Sendable {
     /// The maximum number of findings kept. People read them, and every view contains them.
     private static let findingsLimit = 40
-    /// An `ObstacleStreak` survives a pause of this many gate intervals, plus the time for one examination.
-    private static let streakIntervals = 3
 
     /// The results of the examinations before the next launch of each group.
     private(set) var gates: [GroupName: LaunchGate] = [:]
-    private var obstacleStreaks: [ObstacleStreak.Key: ObstacleStreak] = [:]
 
     var nextDeadline: Instant? { gates.values.reduce(nil) { earlier($0, $1.due) } }
 
@@ -36,14 +33,7 @@ struct GateRunner: Sendable {
         found.isFresh = cluster.now < gate.foundAt + cluster.configuration.gateAge
         found.sglang = gate.sglang
         found.transfer = gate.transfer
-        for (key, streak) in obstacleStreaks
-        where key.group == group.name && group.rank(of: key.node) != nil {
-            let lasted = streak.seenAt - streak.since
-            switch key.kind {
-            case .nodeBlamed: found.blamedFor[key.node] = lasted
-            case .groupBlocked: found.blockedFor[key.node] = lasted
-            }
-        }
+        found.foundAt = gate.foundAt
         return .examined(found)
     }
 
@@ -181,7 +171,6 @@ struct GateRunner: Sendable {
         gate.findings = Array(findings.prefix(Self.findingsLimit))
         gate.foundAt = cluster.now
         gate.examinations += 1
-        noteObstacleStreaks(of: group, findings, cluster)
     }
 
     /// The findings that count for the launch, with the obstacles first.
@@ -222,33 +211,4 @@ struct GateRunner: Sendable {
         return others.sorted { $0.key < $1.key }.flatMap { $0.value.findings ?? [] }.first(where: \.isWaitForScripts)
     }
 
-    /// The gate repeats an examination with errors in each interval. So a longer pause ends a streak, and so does a new
-    /// revision.
-    private mutating func noteObstacleStreaks(
-        of group: Assignment, _ findings: [GateFinding], _ cluster: ClusterKnowledge
-    ) {
-        obstacleStreaks = obstacleStreaks.filter { _, streak in
-            let isRecent = cluster.now - streak.seenAt <= Self.longestPause(cluster)
-            return isRecent && streak.revision == cluster.state.revision
-        }
-        let isBlocked = findings.contains { $0.effect == .blocks }
-        for node in group.nodes {
-            let isBlamed = findings.obstacle(of: node, among: group.nodes) != nil
-            noteStreak(.init(group: group.name, node: node, kind: .nodeBlamed), holds: isBlamed, cluster)
-            noteStreak(.init(group: group.name, node: node, kind: .groupBlocked), holds: isBlocked, cluster)
-        }
-    }
-
-    private mutating func noteStreak(_ key: ObstacleStreak.Key, holds: Bool, _ cluster: ClusterKnowledge) {
-        guard holds else {
-            obstacleStreaks[key] = nil
-            return
-        }
-        let since = obstacleStreaks[key]?.since ?? cluster.now
-        obstacleStreaks[key] = ObstacleStreak(revision: cluster.state.revision, since: since, seenAt: cluster.now)
-    }
-
-    private static func longestPause(_ cluster: ClusterKnowledge) -> Duration {
-        cluster.configuration.gateInterval * streakIntervals + cluster.configuration.examinationTimeout
-    }
 }

@@ -49,24 +49,3 @@ struct LaunchGate: Equatable, Sendable {
     /// The findings that prevent the launch. Nil while they are not known.
     var obstacles: [GateFinding]? { findings?.filter { $0.effect == .blocks } }
 }
-
-/// A series of examinations that have kept a group from starting while `Key.node` was among its nodes.
-struct ObstacleStreak: Sendable {
-    enum Kind: Hashable, Sendable {
-        /// An obstacle was about this node alone.
-        case nodeBlamed
-        /// The group had any obstacle.
-        case groupBlocked
-    }
-
-    struct Key: Hashable, Sendable {
-        let group: GroupName
-        let node: NodeID
-        let kind: Kind
-    }
-
-    let revision: UInt64
-    let since: Instant
-    /// When the last such examination ended.
-    let seenAt: Instant
-}

@@ -12,18 +12,18 @@ import WireProtocol
 /// What a leader remembers about the instances and the groups that it watches.
 struct Observer: Sendable {
     private(set) var machines: [InstanceID: GroupMachine] = [:]
-    /// The last groupDecision of each running instance.
+    /// The last decision about each running instance.
     private(set) var groupDecisions: [InstanceID: GroupDecision] = [:]
     private var verdicts: [InstanceID: HealthVerdict] = [:]
     /// What the tests say about each running engine.
     private(set) var tests: [InstanceID: TestReport] = [:]
-    /// Since when the planned nodes of a group are free of this generation and all earlier ones.
-    private var goneSince: [InstanceID: Instant] = [:]
     /// Since when a better diagnosis is known for the failure of this generation.
     private var diagnosedSince: [InstanceID: Instant] = [:]
 
-    /// Since when each shard of an ended instance has had nothing left to do. During a drain, that is in the future.
-    private var lingersSince: [Leftover: Instant] = [:]
+    private var stopwatch = Stopwatch()
+    private var hasObserved = false
+    /// The waits whose starts belong in the agreed state.
+    private(set) var lastingWaits: [TimedWait: Duration] = [:]
 
     var nextDeadline: Instant? { machines.values.reduce(nil) { earlier($0, $1.nextDeadline) } }
 
@@ -31,15 +31,15 @@ struct Observer: Sendable {
         machines[id]?.masterProbed(result, at: now)
     }
 
-    mutating func wasSuspended(for duration: Duration) {
-        for id in machines.keys { machines[id]?.wasSuspended(for: duration) }
-    }
-
     mutating func observe(
         _ cluster: ClusterKnowledge, gates: GateRunner, canary: CanaryRunner, steps: inout StepQueue
     ) -> Observations {
         let reader = ReportReading(cluster: cluster)
         var seen = reader.nodes
+        if !hasObserved { stopwatch = cluster.state.stopwatch(at: cluster.now, cluster.stamp.time) }
+        hasObserved = true
+        seen.timeAbsences(&stopwatch, at: cluster.now)
+        if cluster.state.plan == nil { seen.unplannedFor = stopwatch.elapsed(TimedWait(.firstPlan), at: cluster.now) }
         judgeInstances(reader, canary, seen.absences, steps: &steps)
         seen.lingering = timeLingering(cluster)
         seen.isUnverified = tests.values.contains { $0.result == .unverified }
@@ -48,29 +48,35 @@ struct Observer: Sendable {
             seen.instances[instance.id] = reader.facts(of: instance, judged: verdicts[instance.id])
         }
         observeGroups(reader, gates: gates, into: &seen)
+        stopwatch.endRound(isInformed: seen.unreported.allSatisfy { seen.absences[$0] != nil })
+        lastingWaits = stopwatch.lasting(at: cluster.now)
         return seen
     }
 
-    /// `goneSince` and `diagnosedSince` are built anew, so a timer is dropped as soon as its condition ends.
+    /// `diagnosedSince` is built anew, so a timer is dropped as soon as its condition ends.
     private mutating func observeGroups(_ reader: ReportReading, gates: GateRunner, into seen: inout Observations) {
         let cluster = reader.cluster
         let state = cluster.state
-        let wasGoneSince = goneSince
         let wasDiagnosedSince = diagnosedSince
-        goneSince = [:]
         diagnosedSince = [:]
         let plannedNames = state.plan?.names ?? []
         for name in (plannedNames + state.groups.map(\.name)).uniqued {
             let record = state.record(of: name)
             var facts = GroupFacts()
-            if let planned = state.plan?.group(name) { facts.gate = gates.gate(of: planned, cluster) }
+            if let planned = state.plan?.group(name) {
+                facts.gate = gates.gate(of: planned, cluster)
+                let isExamined = state.isWanted(name) && planned.nodes.allSatisfy { seen.absences[$0] == nil }
+                if isExamined { facts.gate.time(planned, revision: state.revision, &stopwatch) }
+            }
             facts.leftovers = cluster.leftovers(of: record).filter { state.stuckShard(on: $0.node) == nil }
             if !record.hasCurrent {
                 facts.awaitedReport = reader.awaitedReport(before: record)
+                if facts.awaitedReport != nil {
+                    facts.awaitsReportFor = stopwatch.elapsed(
+                        TimedWait(.report, name, record.generation.value), at: cluster.now)
+                }
                 if facts.leftovers.isEmpty, !reader.occupiesPlannedNodes(name) {
-                    let since = wasGoneSince[record.id] ?? cluster.now
-                    goneSince[record.id] = since
-                    facts.goneFor = cluster.now - since
+                    facts.goneFor = stopwatch.elapsed(TimedWait(.gone, name, record.generation.value), at: cluster.now)
                 }
                 if let better = Diagnoses(cluster: cluster).betterDiagnosis(of: record) {
                     let since = wasDiagnosedSince[record.id] ?? cluster.now
@@ -82,11 +88,10 @@ struct Observer: Sendable {
         }
     }
 
-    /// Updates `lingersSince`, and returns how long each shard has lingered. The time is negative during a drain.
+    /// How long each shard has lingered. The time is negative during a drain.
     private mutating func timeLingering(_ cluster: ClusterKnowledge) -> [Leftover: Duration] {
         let state = cluster.state
-        let previous = lingersSince
-        lingersSince = [:]
+        var lingering: [Leftover: Duration] = [:]
         for (node, report) in cluster.reports.all {
             for reported in report.shards where !reported.state.isOver && reported.formerCluster == nil {
                 let shard = reported.shard
@@ -95,12 +100,12 @@ struct Observer: Sendable {
                 let isOrphan = shard.generation > state.record(of: shard.group).lastGeneration
                 if isOrphan { continue }
                 let isDraining = instance?.isDraining == true && !report.tellsUnkillable(shard)
-                let since = isDraining ? cluster.now + cluster.timing.drainTimeout : cluster.now
-                let leftover = Leftover(shard, on: node)
-                lingersSince[leftover] = min(previous[leftover] ?? since, since)
+                let wait = TimedWait(isDraining ? .drain : .exit, shard.group, shard.generation.value, on: node)
+                let time = stopwatch.elapsed(wait, at: cluster.now)
+                lingering[Leftover(shard, on: node)] = isDraining ? time - cluster.timing.drainTimeout : time
             }
         }
-        return lingersSince.mapValues { cluster.now - $0 }
+        return lingering
     }
 
     private mutating func judgeInstances(
@@ -116,10 +121,10 @@ struct Observer: Sendable {
             machine.policy = reader.supervision
             // The failure of a successor rolls back a change. So the leader first waits for signs that a node was lost.
             if instance.isPending { machine.policy.collectWindow = reader.timing.stableView / 3 }
-            var view = reader.view(of: instance)
+            var view = reader.view(of: instance, absences: absences)
             view.health = canary.analysis[instance.shard(.master)]
             view.isPartnerSilent = reader.state.isPartnerSilent(of: instance, absences)
-            let groupDecision = machine.decide(view, at: reader.now)
+            let groupDecision = machine.decide(view, &stopwatch, at: reader.now)
             machines[instance.id] = machine
             groupDecisions[instance.id] = groupDecision
             verdicts[instance.id] = groupDecision.verdict(on: view, at: reader.now)
@@ -154,15 +159,7 @@ struct ReportReading: ClusterReader {
         seen.awaitsEngines = orphans.waitBeforeFirstPlan != nil
         seen.hasClusterNumber = view.participants.cluster != nil
         seen.leadsFor = cluster.leadsFor
-        seen.hasSurvivor = state.instances.contains(where: isSurvivor)
         return seen
-    }
-
-    /// Whether the instance is a ready engine from before this leadership.
-    private func isSurvivor(_ instance: Instance) -> Bool {
-        guard instance.role.isEngine, report(of: instance)?.state == .ready else { return false }
-        guard let launchedAt = instance.launchedAt else { return true }
-        return wall - launchedAt > cluster.leadsFor
     }
 
     private func report(of instance: Instance, _ rank: NodeRank = .master) -> ShardReport? {
@@ -171,12 +168,14 @@ struct ReportReading: ClusterReader {
 
     // MARK: - Instances
 
-    func view(of instance: Instance) -> GroupView {
+    /// `absences` have their agreed starts. An agent that has restarted knows only later ones.
+    func view(of instance: Instance, absences: [NodeID: Absence] = [:]) -> GroupView {
         state.view(
             of: instance,
             ranks: instance.nodes.enumerated().map { index, node in
                 RankView(
-                    node: node, rank: NodeRank(index), absentSince: absentSince(node),
+                    node: node, rank: NodeRank(index),
+                    absentSince: absences[node].map { now + (.zero - $0.duration) } ?? absentSince(node),
                     hostAnsweredAt: view.nodes.agentGoneReports[node],
                     hasReported: reports[node] != nil,
                     report: reports[node]?[instance.shard(NodeRank(index))],
@@ -194,6 +193,7 @@ struct ReportReading: ClusterReader {
         if instance.role == .router {
             facts.workers = workers(of: instance, answers: facts.verdict.answers)
         }
+        facts.loadTime = report(of: instance)?.loadTime
         facts.holdsAwaitedPort = holdsAwaitedPort(instance)
         return facts
     }

@@ -36,11 +36,13 @@ struct OrderQueue: Sendable {
         if case .stop(let group, _) = order, cluster.hasHeardLiveMembers {
             for orphan in OrphanGenerations(cluster: cluster).all
             where group == nil || group == orphan.id.group {
-                next.adopt(orphan.id, nil, of: orphan.cluster, Stamp(cluster.wall))
+                next.adopt(orphan.id, nil, of: orphan.cluster, cluster.stamp)
             }
         }
+        var stamp = cluster.stamp
+        stamp.askedBy = requester
         let answer: PeerAnswer =
-            switch next.apply(order, Stamp(cluster.wall, askedBy: requester)) {
+            switch next.apply(order, stamp) {
             case nil, .redundant: .accepted(cluster.state.consequence(of: order))
             case let refusal?: .refused(.state(refusal))
             }

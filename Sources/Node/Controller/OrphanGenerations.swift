@@ -76,7 +76,7 @@ struct OrphanGenerations: ClusterReader {
             if let silent { return .firstReport(silent) }
         }
         let hostsWithoutAgent = view.contacts.names.filter { view.hostAnswers($0) }
-        let deadline = cluster.reportTimes.since + GroupWait.adoptionLimit
+        let deadline = cluster.reportTimes.since + Limits.adoption
         guard !hostsWithoutAgent.isEmpty, now < deadline, isAnyShardRunning else { return nil }
         return .runningEngines(hostsWithoutAgent, until: wall.second(of: deadline, at: now))
     }
@@ -92,7 +92,7 @@ struct OrphanGenerations: ClusterReader {
         view.contacts.names.filter { node in
             guard reports[node] == nil else { return false }
             guard let absentSince = absentSince(node) else { return true }
-            guard now - absentSince < GroupWait.adoptionLimit else { return false }
+            guard now - absentSince < Limits.adoption else { return false }
             let isMasterRunning = orphan.holders[.master] != nil
             return isMasterRunning || view.hostAnswers(node)
         }

@@ -26,7 +26,7 @@ struct RosterUpdater: Sendable {
 
     /// Records that this node leads, which nodes are there, and their keys.
     func recordMembers(_ cluster: ClusterKnowledge, in next: inout ReplicatedState) {
-        let stamp = Stamp(cluster.wall)
+        let stamp = cluster.stamp
         let known = Set(next.present)
         next.elected(cluster.local, term: cluster.term.value, unasked: unasked, stamp)
         let joined = cluster.view.contacts.names.filter { !known.contains($0) && cluster.absentSince($0) == nil }

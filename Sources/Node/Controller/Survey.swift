@@ -88,19 +88,13 @@ struct Survey: Sendable {
             for node in instance.nodes { judge(node, among: instance.nodes, cluster, into: &seen) }
             let isUpToDate = instance.isCurrent && instance.revision == state.revision
             guard isUpToDate, seen[instance].verdict.answers == .yes else { continue }
-            guard Self.hasInventoriesSinceLaunch(instance, cluster) else { continue }
+            guard instance.nodes.allSatisfy({ cluster.inventoried[$0]?.contains(instance.id) == true }) else {
+                continue
+            }
             let errors = findings.filter { $0.effect == .blocks }
             seen.groups[instance.name]?.errorsWhileServing = errors.prefix(Self.errorLimit).map(state.fingerprint)
         }
         return reference
-    }
-
-    private static func hasInventoriesSinceLaunch(_ instance: Instance, _ cluster: ClusterKnowledge) -> Bool {
-        guard let launchedAt = instance.launchedAt else { return true }
-        return instance.nodes.allSatisfy { node in
-            guard let inventory = cluster.inventories[node] else { return false }
-            return inventory.time >= launchedAt
-        }
     }
 
     private mutating func judge(

@@ -52,7 +52,7 @@ struct ViewPublisher: Sendable {
             return
         }
         let hasSpareVoter = (voters.count - 1) * 2 > cluster.view.participants.voters.count
-        let nodes = SchedulerInput(state, seen, at: cluster.wall)
+        let nodes = SchedulerInput(state, seen, at: cluster.stamp)
         let costs = LossCost.all(in: nodes) { lost in hasSpareVoter || !voters.contains(lost) }
         lossCosts = (basis: basis, costs: costs)
     }

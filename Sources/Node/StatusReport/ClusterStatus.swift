@@ -121,6 +121,9 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         /// The group with which the wanted revision was given up, and its failure.
         public var failedGroup: String?
         public var failure: Failure?
+
+        /// Whether the leader has stopped its attempts to return.
+        public var stays: Bool { failedGroup != nil || failedReturns >= Limits.failedReturns }
     }
 
     /// The progress of the orders that replace groups.
@@ -398,7 +401,7 @@ extension ClusterStatus.Rank.State {
 }
 
 extension ClusterStatus.Taint {
-    init(_ taint: ClusterState.Taint) {
+    init(_ taint: ClusterState.Taint, in state: ReplicatedState) {
         let cause: Cause =
             switch taint.cause {
             case .order: .order
@@ -409,6 +412,6 @@ extension ClusterStatus.Taint {
             case .impaired(let found):
                 found.level == .unfit ? .unfit : found.level == .fault ? .fault : .risk
             }
-        self.init(cause: cause, effect: taint.effect, why: taint.cause.text, until: taint.until)
+        self.init(cause: cause, effect: taint.effect, why: taint.cause.text, until: taint.until.map(state.wallTime))
     }
 }

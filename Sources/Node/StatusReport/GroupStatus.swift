@@ -60,7 +60,7 @@ extension StatusReport {
                 var shown = ClusterStatus.Failure(failure)
                 if record.failures > 0, failure.cause.isFailure {
                     shown.restartRule = state.restartRule(of: name).sentence
-                    let crashes = state.suspicion(at: wall).crashes(likeLastOf: record.series)
+                    let crashes = state.suspicion(at: stamp.time).crashes(likeLastOf: record.ends)
                     shown.suspicion = shown.suspicion ?? crashes.map(Self.suspectedRequestText)
                 }
                 return shown
@@ -92,7 +92,7 @@ extension StatusReport {
         guard !isPaused else { return nil }
         switch summary(of: record)?.reason {
         case .waits(let wait, _), .heldBack(let wait):
-            return wait.deadline(timing, load: state.expectedLoad(of: record.name)).text
+            return state.limits(of: record.name).deadline(of: wait).text
         default: return nil
         }
     }

@@ -60,9 +60,12 @@ extension StatusReport {
         return RolloutProgress(
             profile: deployment.profile.name, pending: pending,
             wait: gateWait(among: pending) ?? down.first(where: \.needsOperator) ?? down.first
-                ?? (state.retired.isEmpty ? blocked.map { .nodes($0.group, $0.wait) } : nil),
+                ?? (isHandoverDue ? nil : blocked.map { .nodes($0.group, $0.wait) }),
             predecessors: state.retired.map { ClusterStatus.Predecessor($0) })
     }
+
+    /// Whether a handover that has begun can go on by itself.
+    private var isHandoverDue: Bool { state.retired.contains { !$0.takesTraffic || !awaitsPartner($0.name) } }
 
     /// Whether a group has loaded, and can get requests only when the other role has been replaced.
     private func awaitsPartner(_ group: GroupName) -> Bool {
@@ -110,7 +113,7 @@ extension StatusReport {
         guard isPaused else { return nil }
         return state.pause.map {
             ClusterStatus.Pause(
-                since: $0.since, until: $0.until, by: $0.askedBy?.name,
+                since: $0.since, until: $0.until.map(state.wallTime), by: $0.askedBy?.name,
                 wouldDo: leaderView.withheld.map(Self.withheldText))
         }
     }
@@ -120,7 +123,8 @@ extension StatusReport {
         let times = isPaused ? nil : state.returnTimes
         return ClusterStatus.Fallback(
             wantedRevision: wanted.number, wantedProfile: wanted.deployment.profile.name,
-            earliestReturn: times?.earliest, latestReturn: times?.latest,
+            earliestReturn: times.map { state.wallTime(of: $0.earliest) },
+            latestReturn: times.map { state.wallTime(of: $0.latest) },
             failedReturns: state.fallback.failedReturns,
             isManual: !wanted.deployment.policy.returnsFromFallback,
             failedGroup: state.fallback.givenUp?.group.name, failure: state.fallback.givenUp.flatMap(failure))

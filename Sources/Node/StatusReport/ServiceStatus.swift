@@ -78,7 +78,7 @@ extension StatusReport {
         guard let fallback = fallbackStatus, state.maintenance?.renewedAt == nil else {
             return .waits(.change)
         }
-        if fallback.isManual || fallback.failedGroup != nil || isPaused { return .waits(.operator) }
+        if fallback.isManual || fallback.stays || isPaused { return .waits(.operator) }
         guard let latest = fallback.latestReturn else { return .waits(.nodes) }
         let load = state.groups.compactMap(\.lastLoad).max() ?? .zero
         return .at(latest + load * 2)
@@ -116,7 +116,7 @@ extension StatusReport {
             // over.
             let silent = current.nodes.filter { !view.hostAnswers($0) }.compactMap(absentSince).min()
             if current.hasLoaded, let since = silent.flatMap(view.wall(at:)) {
-                return .at(max(wall, since + state.patience(of: record.name)))
+                return .at(max(wall, since + state.limits(of: record.name).patience))
             }
             let launch = summary?.until ?? (current.hasLoaded ? nil : current.launchedAt)
             return launch.map(Forecast.at) ?? .waits(.decision)

@@ -86,7 +86,7 @@ struct StatusReport: NodePart {
                 state: member?.state ?? .dead, since: since,
                 role: role(of: node.node), fileDifferences: fileDifferences(of: node.node),
                 cordon: cordonState(of: node.node), isSpare: spares.contains(node.node),
-                taints: state.taints(of: node.node, at: wall).map(ClusterStatus.Taint.init),
+                taints: state.taints(of: node.node, at: stamp.time).map { .init($0, in: state) },
                 inventory: member.flatMap { InventoryDigest($0.metadata) },
                 cachedWeights: hasCurrentReport(of: node.node) ? report(of: node.node)?.loads.weights : nil)
         }

@@ -126,7 +126,14 @@ extension ClusterStatus.Fallback {
     public var returnText: String {
         let order =
             "apply your file again, or run `glm-agent apply --revision \(wantedRevision)`; this interrupts the service"
-        if failedGroup != nil { return "It does not return by itself. Remove the cause. Then \(order)" }
+        if failedGroup != nil {
+            return "It does not return by itself. Remove the cause that `glm-agent why` shows. Then \(order)"
+        }
+        if stays {
+            return "It stays, because \(failedReturns) returns have failed. The next one follows a change of the nodes "
+                + "or of the deployment. `glm-agent events --restarts` shows the failures. "
+                + "To try now, \(order)"
+        }
         if isManual { return "`fallback_return` is manual. When enough nodes work, \(order)" }
         guard let earliestReturn, let latestReturn else {
             return "It returns by itself when enough nodes work and have no cordon, and nothing is stopped or paused"
@@ -134,7 +141,7 @@ extension ClusterStatus.Fallback {
         return
             "Its return begins in the first minute without requests after \(earliestReturn.secondText), "
             + "and at \(latestReturn.secondText) at the latest. "
-            + "New requests then fail until the running ones and one load have ended. "
+            + "New requests then fail for up to a minute, while the running ones finish, and for one load. "
             + "To return now, \(order)"
     }
 }

@@ -62,7 +62,7 @@ struct StopRules: NodePart {
         if instance.isDraining, shard.rank == .master {
             let hasLostNode = instance.nodes.contains { isLost($0) }
             if hasLostNode || prolongsOutage(instance) { return short }
-            return timing.drainTimeout
+            return state.isFallbackThatBlocksService(instance) ? Limits(timing).fallbackDrain : timing.drainTimeout
         }
         let mayHang = cause.kind == .nodeLost || instance.servesSince != nil
         if mayHang, !cause.leavesEngineHealthy { return short }

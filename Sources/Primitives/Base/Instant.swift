@@ -1,5 +1,5 @@
-// There are two clocks, and they are never mixed. All decisions use `Instant`, the monotonic clock of the process.
-// `WallTime` is only shown to people. Both are passed in as arguments, because pure code reads no clock.
+// There are three clocks, and they are never mixed. A node decides by `Instant`, the monotonic clock of its process.
+// The agreed state has `LogTime`. `WallTime` is only shown to people. Pure code gets all of them as arguments.
 
 /// A point on the monotonic clock of one process. Only the difference between two instants has a meaning.
 public struct Instant: Hashable, Comparable, Sendable {

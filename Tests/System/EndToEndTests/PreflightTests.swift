@@ -36,13 +36,13 @@ extension EndToEnd {
                     #expect(try text(host, "vm/swappiness") == "60", "nothing is tuned before")
                 }
                 try python.setRefusal(nil)
+                _ = try cluster.waitUntilReady()
                 let command = try cluster.begin([
                     "doctor", "--preflight", "--json", "--socket", cluster.nodes[1].socket,
                 ])
                 _ = try command.exitCode()
-                #expect(!command.output.contains("SGLang refuses"), "\(command.output)")
+                #expect(!command.output.contains("SGLang rejects"), "\(command.output)")
                 #expect(command.output.contains("may not fit the installed SGLang: a feature is off"))
-                _ = try cluster.waitUntilReady()
                 for host in hosts {
                     #expect(try text(host, "vm/swappiness") == "0")
                     #expect(try text(host, "net/ipv4/ip_local_reserved_ports").contains("60000-60031"))

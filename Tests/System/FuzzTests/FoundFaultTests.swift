@@ -92,7 +92,9 @@ private func repeated(_ text: String, _ count: Int) -> String {
     @Test func `a snapshot with the largest counters ends no agent`() throws {
         try install { state in
             for index in state.groups.indices {
-                state.groups[index].failures = .max
+                var end = End(.failure, revision: .max, at: state.lastStamp.time)
+                end.count = index % 2 == 0 ? .max : 1 << 39
+                state.groups[index].ends.add(end)
                 state.groups[index].restarts = .max
             }
         }

@@ -141,7 +141,7 @@ struct AgreedLog {
             case .persist(let request):
                 applied.writes(request.token)
                 writes.append(request.token)
-            case .commit(let entry): _ = applied.apply(entry)
+            case .commit(let entry): _ = applied.apply(entry, at: .zero)
             default: break
             }
         }

@@ -90,7 +90,7 @@ import WireProtocol
         #expect(state.apply(.apply(changed), stamp) == nil)
         state.end(state.record(of: decode).id, EndCause(crash), stamp)
         #expect(state.record(of: decode).lastEnd == crash)
-        #expect(state.record(of: decode).series == FailureSeries())
+        #expect(state.record(of: decode).ends == EndHistory())
     }
 
     private func settledState() throws -> ReplicatedState {

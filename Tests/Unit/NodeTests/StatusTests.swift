@@ -107,7 +107,7 @@ import WireProtocol
             .init(
                 cause: .failures, effect: .preferNoSchedule,
                 why: "the failures of decode-0 point to it",
-                until: crash.time + FailureSeries.memory),
+                until: crash.time + Limits.failureMemory),
             .init(cause: .order, effect: .noSchedule, why: "an operator has cordoned it", until: nil),
         ]
         #expect(members.map(\.taints) == [[], [], [], [taints[0]], [], [], [taints[1]]])

@@ -82,7 +82,7 @@ extension Cluster {
     @Test func `a loss that takes the majority of the voters is not repaired`() throws {
         let cluster = try serving(nodes: 5)
         let machine = try cluster.machine(0)
-        let nodes = SchedulerInput(machine.state, Observations(members: []), at: machine.wall)
+        let nodes = SchedulerInput(machine.state, Observations(members: []), at: Stamp(machine.wall))
         #expect(LossCost.all(in: nodes) { _ in false }.map(\.outcome) == [.outage, .outage])
     }
 

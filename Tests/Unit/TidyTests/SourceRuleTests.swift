@@ -23,7 +23,7 @@ import Testing
     }
 
     @Test func `only test targets import with testable`() {
-        let folders = ["Tests/Unit/", "Tests/System/EndToEndTests/", "Tests/System/Fuzz"]
+        let folders = ["Tests/Unit/", "Tests/System/EndToEndTests/", "Tests/System/Fuzz", "Tests/Support/Worlds/"]
         for file in SourceTree.swiftFiles where !folders.contains(where: file.path.hasPrefix) {
             #expect(!file.lines.contains { $0.hasPrefix("@testable") }, "\(file) breaks `swift build -c release`")
         }

@@ -15,8 +15,8 @@ extension GroupRecord: CBORRecord {
     public func write(to output: inout CBORWriter) {
         output.record(
             name, generation, lastGeneration, lastEnd, needsTest, isStoppedByOperator, isGivenUp,
-            failures, series, lastFailure, restarts, lastLoad, formerCluster, harmlessErrors,
-            failedBeforeChange, trialFailures)
+            failures, FormerSeries(ends), lastFailure, restarts, lastLoad, formerCluster, harmlessErrors,
+            failedBeforeChange, ends.trialFailures, ends)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -27,16 +27,52 @@ extension GroupRecord: CBORRecord {
         needsTest = try fields.next()
         isStoppedByOperator = try fields.next()
         isGivenUp = try fields.next()
-        failures = try fields.next()
-        series = try fields.next()
+        _ = try fields.next() as Int
+        let series: FormerSeries = try fields.next()
         lastFailure = try fields.next()
         restarts = try fields.next()
         lastLoad = try fields.next()
         formerCluster = try fields.next()
         harmlessErrors = try fields.next()
-        guard !fields.isAtEnd else { return }
-        failedBeforeChange = try fields.next()
-        trialFailures = try fields.next()
+        let failedBeforeChange: Bool = try fields.isAtEnd ? false : fields.next()
+        let trialFailures: Int = try fields.isAtEnd ? 0 : fields.next()
+        if fields.isAtEnd {
+            ends = series.history(trialFailures: trialFailures, failedBeforeChange: failedBeforeChange)
+            // 2.1.0 may have measured a step of the wall clock.
+            lastLoad = lastLoad.map { min($0, Timing().loadWaitLimit) }
+        } else {
+            ends = try fields.next()
+        }
+    }
+}
+
+/// The counters that 2.1.0 has in place of `EndHistory`.
+private struct FormerSeries: WireDocument {
+    let count, failedStarts: Int
+    var failures: [NodeEvidence] = []
+
+    init(_ ends: EndHistory) {
+        count = ends.failures
+        failedStarts = ends.failedStarts
+    }
+
+    func history(trialFailures: Int, failedBeforeChange: Bool) -> EndHistory {
+        let never = LogTime(stored: WallTime(millisecondsSinceEpoch: 0))
+        var ends = EndHistory()
+        if failedBeforeChange {
+            ends.add(End(.obstacle, revision: 0, at: never))
+            ends.noteChange()
+        }
+        for age in (0..<min(max(count, failures.count), EndHistory.limit)).reversed() {
+            let evidence = failures.dropLast(age).last
+            var end = End(.failure, revision: 0, at: evidence?.time ?? never)
+            end.evidence = evidence
+            end.isFailedStart = age < failedStarts
+            end.isOnTrial = age < trialFailures
+            end.recovery = age < count ? .pending : .steady
+            ends.add(end)
+        }
+        return ends
     }
 }
 
@@ -45,7 +81,7 @@ extension Instance: CBORRecord {
         output.record(
             name, generation, assignment, revision, stage, restartOrder, retirement, workers,
             sglang,
-            launchedAt, servesSince, storeGeneration, pairing, ejections, hasPassed)
+            launchedAt, servesSince, storeGeneration, pairing, ejections, hasPassed, stageSince)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -58,6 +94,7 @@ extension Instance: CBORRecord {
         // A leader of 2.0.0 records no first answer. It counts an engine as ready while that gets requests.
         let isServingEngine = role.isEngine && takesTraffic
         hasPassed = try fields.isAtEnd ? isServingEngine : fields.next()
+        stageSince = try fields.isAtEnd ? (servesSince ?? launchedAt).map(LogTime.init(stored:)) : fields.next()
     }
 }
 

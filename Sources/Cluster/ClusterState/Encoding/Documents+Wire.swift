@@ -8,7 +8,9 @@ public import Supervision
 extension EndReason: WireDocument {}
 extension EndCause: WireDocument {}
 extension CanaryFinding: WireDocument {}
-extension FailureSeries: WireDocument {}
+extension EndHistory: WireDocument {}
+extension LogClock: WireDocument {}
+extension WaitStart: WireDocument {}
 extension ClusterEvent: WireDocument {}
 extension RestartRecord: WireDocument {}
 extension Revision.Author: WireDocument {}

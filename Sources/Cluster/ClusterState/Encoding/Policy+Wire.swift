@@ -23,19 +23,25 @@ extension Policy: CBORRecord {
 }
 
 extension Timing: CBORRecord {
+
     public func write(to output: inout CBORWriter) {
-        output.record(Self.durations.map { self[keyPath: $0.value] }, canaryInterval, restartBudget)
+        let all = Self.durations.map { self[keyPath: $0.value] }
+        let later = Array(all.dropFirst(Self.firstDurations))
+        let defaults = Self.durations.dropFirst(Self.firstDurations).map { Timing()[keyPath: $0.value] }
+        output.record(
+            Array(all.prefix(Self.firstDurations)), canaryInterval, restartBudget, later == defaults ? nil : later)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         self.init()
         let durations: [Duration] = try fields.next()
-        for (field, duration) in zip(Self.durations, durations) {
-            self[keyPath: field.value] = duration
-        }
         canaryInterval = try fields.next()
         restartBudget = try fields.next()
-        guard durations.count == Self.durations.count, isValid else {
+        let later: [Duration]? = try fields.isAtEnd ? nil : fields.next()
+        for (field, duration) in zip(Self.durations, durations + (later ?? [])) {
+            self[keyPath: field.value] = duration
+        }
+        guard durations.count == Self.firstDurations, isValid else {
             throw fields.invalid(Self.self)
         }
     }

@@ -34,6 +34,11 @@ extension ClusterNumber: CBORWrapper {
     public init(wrapped: Bits) { self.init(wrapped.value) }
 }
 
+extension LogTime: CBORWrapper {
+    public var wrapped: WallTime { stored }
+    public init(wrapped: WallTime) { self.init(stored: wrapped) }
+}
+
 extension WallTime: CBORWrapper {
     public var wrapped: Int64 { millisecondsSinceEpoch }
     public init(wrapped: Int64) { self.init(millisecondsSinceEpoch: wrapped) }

@@ -10,9 +10,6 @@ struct FallbackRules: Rules {
     let situation: Situation
     let isPlanCurrent: Bool
 
-    /// The longest wait for an unfit node. It must end before `TaintRules` renews the taint after five minutes.
-    private static let healingLimit = Duration.seconds(240)
-
     /// Nil if there is nothing to choose, or if the plan must change first.
     private var wanted: Deployment? {
         guard isPlanCurrent, seen.orphans.isEmpty,
@@ -46,7 +43,9 @@ struct FallbackRules: Rules {
         guard roles.contains(where: { role in cannotRun(role, isReturn: isReturn) }) else { return }
         let variants = wanted.variants
         let index = variants.firstIndex(of: deployment) ?? 0
-        let earlier = state.fallback.givenUp == nil ? variants[..<index] : []
+        var earlier = variants[..<index]
+        // If nothing has ever served, the earlier fallbacks were given up too.
+        if state.fallback.givenUp != nil { earlier = state.provenRevision > 0 ? earlier.dropFirst() : [] }
         let others = variants[(index + 1)...] + earlier
         if let variant = others.first(where: { $0 == serving }) ?? others.first(where: fits) {
             next.switchOver(to: variant, stamp)
@@ -63,9 +62,10 @@ struct FallbackRules: Rules {
         let hasBegun = state.provenRevision > 0 || state.isFallback || state.instances.contains { $0.role == role }
         guard let plan = state.plan, !runs, hasBegun else { return false }
         // After a power cut, the nodes do not all boot at the same time.
-        let grace = max(timing.planGrace, state.patience(of: role.group(0)))
-        let mayFollowPowerCut = !seen.hasSurvivor && !isReturn
-        if mayFollowPowerCut, !situation.hasPassed(grace, seen.leadsFor) { return false }
+        let lastBoot = state.groups.flatMap(\.ends.all).filter { $0.cause == .boot }.map(\.time).max()
+        if let lastBoot, !isReturn, !situation.hasCome(lastBoot + state.limits(of: role.group(0)).lateBoot) {
+            return false
+        }
         if situation.nodes.holdings.missingRoles(in: plan, of: deployment.profile).contains(role) {
             return true
         }
@@ -86,16 +86,15 @@ struct FallbackRules: Rules {
         if let taint = unfitNode(of: group) {
             if taint.nodeFinding != nil { return true }
             // The node may heal, and a fallback ends the other groups.
-            return situation.hasCome(taint.since + min(state.patience(of: group.name), Self.healingLimit))
+            return situation.hasCome(taint.since + state.limits(of: group.name).unfitNode)
         }
-        // By then, each node has had its turn to be replaced.
-        let limit = timing.obstacleLimit * (group.nodes.count + 2)
+        let limit = Limits(timing).blockedLaunch(nodes: group.nodes.count)
         let blockedFor = seen[group.name].gate.examination?.blockedFor ?? [:]
         let isBlocked = blockedFor.values.contains { $0 >= limit }
-        let failures = state.record(of: group.name).series.count
+        let failures = state.record(of: group.name).failures
         let isBudgetUsed = state.hasFailed(group.name) && failures >= timing.restartBudget
         guard isBlocked || isBudgetUsed else { return false }
-        return state.isLaunchProven(of: group.name)
+        return state.isOwnRevision || state.isLaunchProven(of: group.name)
     }
 
     // MARK: - The return
@@ -107,12 +106,15 @@ struct FallbackRules: Rules {
         let isStarted = deployment.profile.roles.allSatisfy {
             (0..<$0.groups).map($0.role.group).contains(where: state.isWanted)
         }
-        guard isAllowed, state.fallback.givenUp == nil, isStarted, fits(wanted) else {
-            next.fallback.fitsSince = nil
-            return
-        }
-        // The clock of a new leader may be behind `fitsSince`.
-        next.fallback.fitsSince = min(state.fallback.fitsSince ?? stamp.time, stamp.time)
+        let hasNodes = fits(wanted)
+        if !hasNodes, !mayLackOnlyAgents { next.fallback.noteOtherNodes() }
+        let mayReturn = isAllowed && isStarted && hasNodes && !state.fallback.stays
+        next.fallback.fitsSince = mayReturn ? state.fallback.fitsSince ?? stamp.time : nil
+    }
+
+    /// The restart of an agent is no change of the nodes.
+    private var mayLackOnlyAgents: Bool {
+        seen.absences.values.contains { $0.hostAnswers || min($0.duration, seen.leadsFor) < timing.stableView }
     }
 
     func returnToWanted(_ next: inout ReplicatedState) {
@@ -122,19 +124,19 @@ struct FallbackRules: Rules {
         }
     }
 
-    /// Whether the wanted deployment began to fit only after this fallback had begun, and no return has failed.
+    /// Whether the wanted deployment began to fit only after this fallback had begun.
     private var areNodesBack: Bool {
-        guard let since = state.fallback.fitsSince, let begin = state.revisions.last?.time else {
+        guard let since = state.fallback.fitsSince, let begin = state.fallback.changedAt else {
             return false
         }
-        return since - begin > timing.stableView && state.fallback.failedReturns == 0
+        return since - begin > timing.stableView
     }
 
     /// Whether a role of the fallback must load. A fallback that runs for failures first gets its own attempts.
     private var isLoadDue: Bool {
         let isProven = state.provenRevision == state.revision
         let isNeedless = areNodesBack && !state.isServing
-        guard isProven || isNeedless else { return false }
+        guard state.fallback.failedReturns == 0, isProven || isNeedless else { return false }
         return roles.contains { role in
             let runs = state.running.contains { $0.role == role && $0.stage != .withdrawn }
             let isBeingReplaced = state.retired.contains { $0.role == role }

@@ -21,7 +21,7 @@ struct HealthRules: Rules {
         for instance in supervised where instance.isCurrent {
             let verdict = seen[instance].verdict
             if !instance.hasLoaded {
-                if verdict.answers == .yes { next.loaded(instance.id, stamp) }
+                if verdict.answers == .yes { next.loaded(instance.id, in: seen[instance].loadTime, stamp) }
             } else if verdict.passesFor != nil, instance.role.isEngine, !instance.hasPassed {
                 next.update(instance.id) { $0.hasPassed = true }
             } else if hasSettled(instance) {
@@ -35,13 +35,11 @@ struct HealthRules: Rules {
         guard let steadyFor = seen[instance].verdict.steadyFor else { return false }
         guard hasFailuresToForget(instance), hasAnswered(instance) else { return false }
         // A group that loads for longer than it serves is not steady.
-        let loadTime = state.expectedLoad(of: instance.name) ?? .zero
-        return situation.hasPassed(max(timing.settleAfter, loadTime), steadyFor)
+        return situation.hasPassed(state.limits(of: instance.name).steadiness, steadyFor)
     }
 
     private func hasFailuresToForget(_ instance: Instance) -> Bool {
-        let record = state.record(of: instance.name)
-        if record.failures > 0 || record.failedBeforeChange { return true }
+        if state.record(of: instance.name).ends.isUnsettled { return true }
         return instance.role.isEngine
             && state.taints.contains { $0.endsWithService(at: stamp.time) && instance.has($0.node) }
     }
@@ -109,17 +107,25 @@ struct HealthRules: Rules {
         guard let passesFor = seen[ejected].verdict.passesFor else { return false }
         let doublings = min(ejected.ejections, Self.doublingLimit)
         let delay = min(Self.readmissionDelay * (1 << doublings), timing.settleAfter)
-        return passesFor >= delay
+        return passesFor >= delay || isEjectedTooLong(ejected)
+    }
+
+    private func isEjectedTooLong(_ instance: Instance) -> Bool {
+        instance.isEjected && situation.hasPassed(state.limits(of: instance.name).ejection, timeInStage(instance))
     }
 
     // MARK: - Ends
 
     func endFailed(_ next: inout ReplicatedState) {
         let failed = supervised.compactMap { instance -> (Instance, EndCause, WallTime?)? in
+            if case .failing(let finding) = seen[instance].verdict, isPastDeadline(instance, finding) {
+                return (instance, EndCause(.canaryFailed(RankPlace(.master, on: instance.nodes[0]), finding)), nil)
+            }
             guard case .failed(let cause, let time) = seen[instance].verdict else { return nil }
             return (instance, cause, time)
         }
         for (instance, cause, time) in failed.prefix(Self.failuresPerStep) {
+            defer { if cause.isFailure { freeNodesOfPeers(of: instance, &next) } }
             guard case .canaryFailed(let place, let finding) = cause.reason else {
                 next.end(instance.id, cause, failedAt: time, stamp)
                 continue
@@ -130,20 +136,41 @@ struct HealthRules: Rules {
         }
     }
 
+    /// Whether failed tests now end an ejection or a trial. A new leader first needs results of its own.
+    private func isPastDeadline(_ instance: Instance, _ finding: CanaryFinding) -> Bool {
+        guard seen.leadsFor >= timing.stableView else { return false }
+        if instance.isEjected { return isEjectedTooLong(instance) }
+        // A stall may pass, and a peer takes over by an ejection.
+        guard finding.symptom != .timeout, !finding.isSlow, !hasHealthyPeer(instance.name) else { return false }
+        let isOnTrial = state.provenRevision == state.revision && state.isOnTrial(instance.assignment)
+        return isOnTrial && situation.hasPassed(Limits(timing).trial, timeInStage(instance))
+    }
+
+    /// If every group of a role keeps failing on the same suspects, each may have one bad node. The scheduler can
+    /// combine their other nodes only while none of them runs.
+    private func freeNodesOfPeers(of failed: Instance, _ next: inout ReplicatedState) {
+        let peers = next.current.filter { $0.role == failed.role }
+        let suspects = next.suspicion(at: stamp.time).suspects
+        let isHopeless = (peers + [failed]).allSatisfy { group in
+            let repeats = next.record(of: group.name).ends.failures(on: group.nodes)
+            return repeats >= Limits.failuresOnSameNodes && group.nodes.contains(where: suspects.contains)
+        }
+        guard failed.nodes.count > 1, isHopeless, !peers.contains(where: \.hasLoaded) else { return }
+        for peer in peers { next.end(peer.id, EndCause(.preempted(by: failed.name)), stamp) }
+    }
+
     /// If nothing serves and lone restarts did not help, the partners restart too. One that still loads has met no
     /// other group, so it continues.
     private func restartJointly(with failed: Instance, _ finding: CanaryFinding, _ next: inout ReplicatedState) {
         // With a spare, the second restart is on another node.
         let loneRestarts = state.hasSpare ? 2 : 1
-        let hasTriedAlone = next.record(of: failed.name).series.failedTests > loneRestarts
+        let hasTriedAlone = next.record(of: failed.name).ends.failedTests > loneRestarts
         let isRoleServed = next.instances.contains { $0.role == failed.role && $0.takesTraffic }
         guard finding.mayLieInPair, hasTriedAlone, !isRoleServed else { return }
         for partner in next.running
         where partner.hasLoaded && [.prefill, .decode].contains(partner.role) {
             next.end(partner.id, EndCause(.jointRestart(with: failed.name, finding)), stamp)
-            next.changeSeries(of: partner.name, at: stamp.time) {
-                $0.suspect(partner.nodes, at: stamp.time)
-            }
+            next.recordObstacle(to: partner.name, among: partner.nodes, at: stamp.time)
         }
     }
 

@@ -26,7 +26,7 @@ struct LaunchRules: Rules {
     /// Gives a group up if its rule says so. It resumes if the rule changes, for example because a spare has come.
     func giveUpOrResume(_ next: inout ReplicatedState) {
         guard isPlanCurrent else { return }
-        for record in idle where record.series.count > 0 || record.isGivenUp {
+        for record in idle where record.failures > 0 || record.isGivenUp {
             let givesUp = state.restartRule(of: record.name).givesUp
             if record.isGivenUp {
                 // A group without nodes would take them back, only to be given up again.
@@ -44,7 +44,7 @@ struct LaunchRules: Rules {
         var launches = 0
         for record in idle {
             let name = record.name
-            let wait = launchWait(of: record, in: next)
+            let wait = launchWait(of: record)
             situation.waits[name] = wait
             guard wait?.condition == .starting, let group = state.plan?.group(name) else { continue }
             guard isPlanCurrent, seen.hasClusterNumber, launches < Self.launchesPerStep else { continue }
@@ -53,7 +53,7 @@ struct LaunchRules: Rules {
             if isAmended { continue }
             launches += 1
             let facts = seen[name]
-            let stoppedAt = record.generation == .none ? nil : stamp.time + (.zero - facts.goneFor)
+            let stoppedAt = record.generation == .none ? nil : stamp.wall + (.zero - facts.goneFor)
             next.launch(
                 group, sglang: facts.gate.examination?.sglang, transfer: transferRule(of: group),
                 stoppedAt: stoppedAt, mustPass: mustPass(group), stamp)
@@ -61,11 +61,11 @@ struct LaunchRules: Rules {
     }
 
     /// The first thing that an idle group waits for. The condition is `starting` if nothing is left.
-    private func launchWait(of record: GroupRecord, in next: ReplicatedState) -> Wait? {
+    private func launchWait(of record: GroupRecord) -> Wait? {
         if let wait = obstacle(to: record) { return wait }
         if let wait = pause(of: record) { return wait }
         guard let group = state.plan?.group(record.name) else { return nil }
-        var wait = turn(of: group, in: next) ?? lastObstacle(to: group, after: record.lastEnd) ?? Wait(.starting)
+        var wait = lastObstacle(to: group, after: record.lastEnd) ?? Wait(.starting)
         wait.isLaunchNear = true
         return wait
     }
@@ -115,33 +115,21 @@ struct LaunchRules: Rules {
         return wait
     }
 
-    /// The groups of a role try suspects one at a time. After a failure they are then all idle, so the scheduler can
-    /// give their best nodes to one group, and ends no load for that.
-    private func turn(of group: Assignment, in next: ReplicatedState) -> Wait? {
-        func triesSuspect(_ nodes: [NodeID]) -> Bool {
-            state.taints.contains { $0.endsWithService(at: stamp.time) && nodes.contains($0.node) }
-        }
-        guard group.nodes.count > 1, triesSuspect(group.nodes) else { return nil }
-        let peers = next.current.filter { $0.role == group.role }
-        guard let first = peers.first, peers.allSatisfy({ triesSuspect($0.nodes) }) else {
-            return nil
-        }
-        return Wait(.waiting, .waits(.service(of: first.name)))
-    }
-
     /// What must happen just before a launch, in this order: the nodes are free, the groups that it uses run, and the
     /// launch gate finds nothing.
     private func lastObstacle(to group: Assignment, after lastEnd: EndReason?) -> Wait? {
         let facts = seen[group.name]
         let gate = facts.gate.obstacle()
-        if let wait = facts.awaitedReport ?? occupants(of: group) ?? store(of: group) ?? workers(of: group) {
+        let report = facts.awaitedReport.flatMap { isOver($0, of: group.name, after: facts.awaitsReportFor) ? nil : $0 }
+        if let wait = report ?? occupants(of: group) ?? store(of: group) ?? workers(of: group) {
             // A finding of the gate explains more than the groups that wait for its end.
             if case .leftovers = wait, case .gateFinding = gate {
                 return gate.map { Wait(.waiting, .waits($0)) }
             }
             return Wait(.waiting, .waits(wait))
         }
-        if let silence = silence(before: group), !situation.hasPassed(silence, facts.goneFor) {
+        if let silence = silence(before: group), !isOver(.decodeTimeout(silence), of: group.name, after: facts.goneFor)
+        {
             return Wait(.waiting, .waits(.decodeTimeout(silence), lastEnd: lastEnd))
         }
         return gate.map { Wait(.waiting, .waits($0)) }

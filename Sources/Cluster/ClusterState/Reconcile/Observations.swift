@@ -5,6 +5,7 @@ public import Base
 public import Diagnosis
 public import Doctor
 public import Profiles
+public import Planning
 public import Supervision
 
 /// The cluster as its leader sees it at one moment.
@@ -35,8 +36,8 @@ public struct Observations: Sendable {
     public var hasClusterNumber = true
     /// How long this leader has led.
     public var leadsFor = Duration.forever
-    /// Whether an engine serves that was launched before this leader's time. After a power cut, none does.
-    public var hasSurvivor = true
+    /// How long the cluster has waited for its first plan.
+    public var unplannedFor = Duration.forever
     /// Whether users have sent no request in the last minute.
     public var isIdle = false
     /// The shards of ended instances that still exist, and how long they have had nothing left to do.
@@ -45,6 +46,14 @@ public struct Observations: Sendable {
     var isPreview = false
 
     public init(members: [ConfiguredNode]) { self.members = members }
+
+    /// Lets each absence count from its agreed start.
+    public mutating func timeAbsences(_ stopwatch: inout Stopwatch, at now: Instant) {
+        for (node, absence) in absences {
+            let since = stopwatch.since(TimedWait(.absence, on: node), orFrom: now + (.zero - absence.duration))
+            absences[node] = Absence(for: now - since, hostAnswers: absence.hostAnswers)
+        }
+    }
 
     /// Whether some router can change its workers only by a restart.
     var hasFixedWorkers: Bool { instances.values.contains { $0.workers == .fixed } }
@@ -87,6 +96,8 @@ public struct InstanceFacts: Sendable {
     }
 
     public var verdict = HealthVerdict.down
+    /// See ``ShardReport/loadTime``.
+    public var loadTime: Duration?
     public var workers = Workers.irrelevant
     /// Whether it listens on a port for which a rank of another group waits.
     public var holdsAwaitedPort = false
@@ -104,6 +115,7 @@ public struct GroupFacts: Sendable {
     public var goneFor = Duration.zero
     /// A node that may still run an earlier generation, and has not said otherwise.
     public var awaitedReport: GroupWait?
+    public var awaitsReportFor = Duration.zero
     public var gate = Gate.unneeded
     /// The fingerprints of the errors in the inventories of its nodes. Nil unless these were taken while it ran, and it
     /// serves.
@@ -132,6 +144,9 @@ public enum Gate: Sendable {
         public var sglang: Version?
         public var transfer: TransferRule?
 
+        /// When the examination has ended.
+        public var foundAt = Instant.zero
+
         public init(obstacles: [GateFinding] = []) { self.obstacles = obstacles }
 
         /// Whether the gate has blocked the group on exactly these nodes for so long.
@@ -144,6 +159,25 @@ public enum Gate: Sendable {
 
     /// The findings that block the launch. It is empty without an examination.
     var obstacles: [GateFinding] { examination?.obstacles ?? [] }
+
+    /// Fills in how long the obstacles have lasted. Their waits go on until an examination has a result.
+    public mutating func time(_ group: Assignment, revision: UInt64, _ stopwatch: inout Stopwatch) {
+        for node in group.nodes {
+            let blocked = TimedWait(.blocked, group.name, revision, on: node)
+            let blamed = TimedWait(.blamed, group.name, revision, on: node)
+            guard var found = examination else {
+                stopwatch.keep(blocked)
+                stopwatch.keep(blamed)
+                continue
+            }
+            guard !found.obstacles.isEmpty else { return }
+            found.blockedFor[node] = stopwatch.elapsed(blocked, at: found.foundAt)
+            if found.obstacles.obstacle(of: node, among: group.nodes) != nil {
+                found.blamedFor[node] = stopwatch.elapsed(blamed, at: found.foundAt)
+            }
+            self = .examined(found)
+        }
+    }
 
     /// Why the group cannot be launched. Only the selected findings count.
     func obstacle(expires: Bool = true, counting counts: (GateFinding) -> Bool = { _ in true }) -> GroupWait? {

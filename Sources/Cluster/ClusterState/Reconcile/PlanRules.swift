@@ -63,7 +63,7 @@ struct PlanRules: Rules {
     private func awaitsLateNodes(_ plan: Plan) -> Bool {
         let hasAbsentMember = nodes.members.contains { seen.absences[$0.node] != nil }
         guard !plan.unplaced.isEmpty, hasAbsentMember else { return false }
-        return !situation.hasPassed(timing.planGrace, seen.leadsFor)
+        return !situation.hasPassed(timing.planGrace, seen.unplannedFor)
     }
 
     private func outcome(of plan: Plan) -> PlanProposal.Outcome {
@@ -96,7 +96,7 @@ struct PlanRules: Rules {
         let delay = isSpare ? timing.stableView : nodes.patience(with: node)
         let rest = delay - absence.duration
         let isTimed = state.current(of: group.name) == nil && rest > .zero
-        return .successor(RankPlace(NodeRank(rank), on: new[rank]), at: isTimed ? (stamp.time + rest).second : nil)
+        return .successor(RankPlace(NodeRank(rank), on: new[rank]), at: isTimed ? (stamp.wall + rest).second : nil)
     }
 }
 

@@ -67,7 +67,7 @@ public struct Preview: Codable, Hashable, Sendable {
         while let given = orders(run.state) {
             for order in given {
                 var next = run.state
-                next.apply(order, Stamp(cluster.now))
+                next.apply(order, cluster.stamp)
                 take(next, in: &run)
             }
             complete(&run)
@@ -157,7 +157,7 @@ private struct DryRun {
     }
 
     mutating func step() -> ReplicatedState? {
-        reconciler.reconcile(state, observations, at: first.now).next
+        reconciler.reconcile(state, observations, at: first.stamp).next
     }
 
     /// - Returns: whether an instance of the selected roles was loading or waited for its test.

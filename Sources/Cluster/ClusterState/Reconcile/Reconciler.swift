@@ -18,7 +18,7 @@ public struct Reconciler: Sendable {
 
     public init() {}
 
-    public mutating func reconcile(_ state: ReplicatedState, _ seen: Observations, at now: WallTime) -> Decision {
+    public mutating func reconcile(_ state: ReplicatedState, _ seen: Observations, at now: Stamp) -> Decision {
         var decision = decide(state, seen, at: now)
         guard let pause = state.pause, !seen.isPreview, decision.next == nil else {
             return decision
@@ -32,7 +32,7 @@ public struct Reconciler: Sendable {
 
     /// What would happen before the next launch. The observations say nothing about the time after it.
     private mutating func stepsAfterResume(
-        _ state: ReplicatedState, _ seen: Observations, at now: WallTime
+        _ state: ReplicatedState, _ seen: Observations, at now: Stamp
     ) -> [ClusterEvent] {
         var resumed = state
         resumed.pause = nil
@@ -47,7 +47,7 @@ public struct Reconciler: Sendable {
 
     private typealias Rule = (inout ReplicatedState) -> Void
 
-    private mutating func decide(_ state: ReplicatedState, _ seen: Observations, at now: WallTime) -> Decision {
+    private mutating func decide(_ state: ReplicatedState, _ seen: Observations, at now: Stamp) -> Decision {
         guard let deployment = state.deployment else { return Decision() }
         let situation = Situation(state, deployment, seen, at: now, plans: plans)
         let proposal = PlanRules(situation: situation).propose()

@@ -1,5 +1,5 @@
-// The one rule for a rollback. An operator's change is *on trial* until it is good. If it fails before that, `lastGood`
-// returns.
+// An operator's change is *on trial* until it is good. It is rolled back when a group has used up the attempts that
+// `attempts(of:)` gives it, or when the launch gate allows none.
 
 import Base
 import Diagnosis
@@ -10,9 +10,6 @@ import Supervision
 
 struct Rollback: Rules {
     let situation: Situation
-
-    /// How often a group that failed before the change may hang without one right answer until the change is blamed.
-    private static let hangLimit = 2
 
     private typealias Evidence = (id: InstanceID, reason: EndReason)
 
@@ -25,9 +22,9 @@ struct Rollback: Rules {
         let servingByRole = deployment.profile.counts.filter { $0.groups > 0 }.map { count in
             state.instances.filter { $0.takesTraffic && $0.role == count.role }
         }
-        guard servingByRole.allSatisfy({ $0.contains(where: hasAnswered) }) else { return }
+        guard servingByRole.allSatisfy({ $0.contains { hasAnswered($0) || seen.isUnverified } }) else { return }
         next.revisions[last].isProven = true
-        next.revisions[last].isGood = servingByRole.allSatisfy { $0.contains(where: isSteady) }
+        next.revisions[last].isGood = servingByRole.allSatisfy { $0.contains(where: hasPassedTrial) }
     }
 
     private func isRolledOut(_ instance: Instance) -> Bool {
@@ -36,15 +33,19 @@ struct Rollback: Rules {
         return !instance.isPending || state.record(of: instance.name).isFailing
     }
 
-    private func isSteady(_ instance: Instance) -> Bool {
-        guard hasAnswered(instance), let time = seen[instance].verdict.steadyFor else {
-            return false
-        }
-        return situation.hasPassed(timing.settleAfter, time)
+    /// The trial has a deadline, because the leader sees no steady service while an agent is away.
+    private func hasPassedTrial(_ instance: Instance) -> Bool {
+        let verdict = seen[instance].verdict
+        guard hasAnswered(instance), verdict.isHealthy else { return false }
+        if let time = verdict.steadyFor { return situation.hasPassed(timing.settleAfter, time) }
+        return situation.hasPassed(Limits(timing).trial, timeInStage(instance))
     }
 
     func rollBack(_ next: inout ReplicatedState) {
         guard state.hasTrial, let plan = state.plan, plan.revision == state.revision else { return }
+        if let failed = state.fallback.givenUp, let reason = state.record(of: failed.group).lastFailure?.cause.reason {
+            return next.rollBack(failed: failed, reason, stamp)
+        }
         for group in plan.groups where state.isWanted(group.name) {
             guard let evidence = failure(of: group) ?? obstacle(to: group) else { continue }
             next.rollBack(failed: evidence.id, evidence.reason, stamp)
@@ -62,33 +63,26 @@ struct Rollback: Rules {
     /// The last failure of a group, if it shows that the change is bad.
     private func failure(of group: Assignment) -> Evidence? {
         let record = state.record(of: group.name)
-        guard record.trialFailures > 0, let cause = record.failureOfLatest?.cause, cause.isFailure,
-            let failed = state.instance(record.id)
+        guard record.ends.trialFailures > 0, let cause = record.failureOfLatest?.cause, cause.isFailure,
+            let failed = state.instance(record.id), let attempts = attempts(of: failed, after: cause)
         else { return nil }
-        guard blamesChange(cause, of: failed, in: group) else { return nil }
-        return (record.id, cause.reason)
+        return record.isGivenUp || record.ends.trialFailures >= attempts ? (record.id, cause.reason) : nil
     }
 
-    private func blamesChange(_ cause: EndCause, of failed: Instance, in group: Assignment) -> Bool {
-        let record = state.record(of: group.name)
-        if works(group.role) {
-            // One group that fails beside a healthy one has a fault of its own.
-            let newlyFailing = state.groups.count {
-                $0.name.role == group.role && $0.trialFailures > 0 && !$0.failedBeforeChange
-            }
-            return newlyFailing > 1
+    /// How many failures of a group condemn the change. Nil if the group has a fault of its own.
+    private func attempts(of failed: Instance, after cause: EndCause) -> Int? {
+        let failingGroups = state.groups.count {
+            $0.name.role == failed.role && $0.ends.trialFailures > 0 && !$0.failedBeforeChange
         }
-        if record.failedBeforeChange {
-            // Such a group decides only when the service would otherwise stay down.
-            let hangsFromStart = cause.reason.isHang && !hasAnswered(failed)
-            let limit = hangsFromStart ? Self.hangLimit : timing.restartBudget
-            let isExhausted = record.isGivenUp || record.trialFailures >= limit
-            return isExhausted && !state.current.contains { $0.role == group.role }
+        if works(failed.role) { return failingGroups > 1 ? 1 : nil }
+        if state.record(of: failed.name).failedBeforeChange {
+            // The other engines of the role get the change too, and decide. The last router is never replaced.
+            if failed.role.isEngine, state.current.contains(where: { $0.role == failed.role }) { return nil }
+            return cause.reason.isHang && !hasAnswered(failed) ? 2 : timing.restartBudget
         }
-        if record.trialFailures > 1 { return true }
-        if cause.diagnosis?.outlook == .needsOtherNode { return record.isGivenUp }
         let failsTests = !hasAnswered(failed) || cause.reason.isHang
-        return failsTests && state.isOnTrial(failed.assignment)
+        let isOfHardware = cause.diagnosis?.outlook == .needsOtherNode
+        return failsTests && !isOfHardware && state.isOnTrial(failed.assignment) ? 1 : 2
     }
 
     /// The finding of the launch gate that has kept the change from starting for too long. A change may wait for its
@@ -143,21 +137,6 @@ extension ReplicatedState {
         return failed.takesTraffic && failed.role.isEngine && workers.contains { isOnTrial($0.assignment) }
     }
 
-    /// Notes the groups that fail before a change begins.
-    mutating func markFailingGroups() {
-        for record in (plan?.names ?? []).map(record) {
-            let nodes = plan?.group(record.name)?.nodes ?? []
-            let current = current(of: record.name)
-            let hasEndedBadly = record.failures > 0 || record.lastEnd?.kind == .nodeLost
-            let hasUnfitNode = taints.contains { $0.isProof && nodes.contains($0.node) }
-            let hasFault = hasEndedBadly || hasUnfitNode || current?.isEjected == true
-            let isDownByFault = hasFault && current?.takesTraffic != true
-            if record.isFailing || isDownByFault {
-                update(record.name) { $0.failedBeforeChange = true }
-            }
-        }
-    }
-
     /// Makes `lastGood` the wanted revision again. The failures of the change count against no node.
     fileprivate mutating func rollBack(failed: InstanceID, _ reason: EndReason, _ stamp: Stamp) {
         guard let good = lastGood, let bad = wantedRevision else { return }
@@ -165,9 +144,10 @@ extension ReplicatedState {
         let restored = good.deployment.keepingKey(of: bad.deployment)
         let changesOnlyKey = restored != good.deployment && restored == bad.deployment
         guard !changesOnlyKey else { return }
-        for record in groups where record.trialFailures > 0 && !record.failedBeforeChange {
+        for record in groups where !record.failedBeforeChange {
+            guard let first = record.ends.all.first(where: { $0.isOnTrial && !$0.isBeforeChange }) else { continue }
             removeSuspicions(at: stamp.time) {
-                $0.cause == .failures(of: record.name) && $0.since >= bad.time
+                $0.cause == .failures(of: record.name) && $0.since >= first.time
             }
         }
         for index in revisions.indices where revisions[index].number > good.number {

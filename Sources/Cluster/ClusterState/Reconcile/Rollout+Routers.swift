@@ -45,7 +45,7 @@ extension Rollout {
                 return !agrees && state.isServing
             case .listed(let urls):
                 let agrees = urls.contains(worker.url) == engine.takesTraffic
-                return !agrees && !isReachedElsewhere(engine)
+                return !agrees && !isLeftBehind(router, with: engine)
             case .untold: return !isAbandoned(router)
             case .irrelevant: return false
             }
@@ -54,21 +54,22 @@ extension Rollout {
 
     /// Whether the agent of a router has long been away, and clients have another router.
     private func isAbandoned(_ router: Instance) -> Bool {
-        guard let absence = seen.absences[router.nodes[0]], situation.hasPassed(timing.obstacleLimit, absence.duration)
+        guard let absence = seen.absences[router.nodes[0]],
+            isOver(.router(router.name), of: router.name, after: absence.duration)
         else { return false }
         return state.current.contains {
             $0.role == .router && seen.absences[$0.nodes[0]] == nil && seen[$0].verdict.answers == .yes
         }
     }
 
-    /// Whether an engine has long served through some router. One that still lacks it cannot reach it, and is not
-    /// awaited.
-    private func isReachedElsewhere(_ engine: Instance) -> Bool {
-        guard engine.takesTraffic, let since = engine.servesSince, situation.hasCome(since + timing.obstacleLimit)
-        else { return false }
+    /// Whether a router has not followed a change of an engine in time, although another router has.
+    private func isLeftBehind(_ router: Instance, with engine: Instance) -> Bool {
+        guard isOver(.router(router.name), of: engine.name, after: timeInStage(engine)) else { return false }
+        // A withdrawn engine has its successor, so its end takes no service away.
+        guard engine.takesTraffic else { return true }
         let url = PlannedWorker(engine.assignment).url
-        return seen.instances.values.contains { router in
-            guard case .listed(let urls) = router.workers else { return false }
+        return seen.instances.values.contains { other in
+            guard case .listed(let urls) = other.workers else { return false }
             return urls.contains(url)
         }
     }

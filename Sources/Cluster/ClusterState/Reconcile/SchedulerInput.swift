@@ -10,12 +10,13 @@ public import Supervision
 public struct SchedulerInput: Sendable {
     public let state: ReplicatedState
     public let seen: Observations
-    public let now: WallTime
+    let stamp: Stamp
+    var now: LogTime { stamp.time }
 
-    public init(_ state: ReplicatedState, _ seen: Observations, at now: WallTime) {
+    public init(_ state: ReplicatedState, _ seen: Observations, at stamp: Stamp) {
         self.state = state
         self.seen = seen
-        self.now = now
+        self.stamp = stamp
     }
 
     public var members: [ConfiguredNode] {
@@ -62,7 +63,7 @@ public struct SchedulerInput: Sendable {
 
     /// How long the groups of an absent node wait for it before another group ends for them.
     func patience(with node: NodeID) -> Duration {
-        state.ranks(of: node).map { state.patience(of: $0.group) }.max() ?? .zero
+        state.ranks(of: node).map { state.limits(of: $0.group).patience }.max() ?? .zero
     }
 
     /// A rank leaves its node by itself only if the node is absent for long or is a suspect, and only while its group

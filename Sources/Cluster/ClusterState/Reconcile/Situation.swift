@@ -18,7 +18,7 @@ final class Situation {
     private(set) var dueIn: Duration?
 
     init(
-        _ state: ReplicatedState, _ deployment: Deployment, _ seen: Observations, at now: WallTime, plans: KnownPlans
+        _ state: ReplicatedState, _ deployment: Deployment, _ seen: Observations, at now: Stamp, plans: KnownPlans
     ) {
         nodes = SchedulerInput(state, seen, at: now)
         self.deployment = deployment
@@ -39,7 +39,7 @@ final class Situation {
     }
 
     /// `hasPassed` for a point in time.
-    func hasCome(_ time: WallTime) -> Bool { hasPassed(time - nodes.now, .zero) }
+    func hasCome(_ time: LogTime) -> Bool { hasPassed(time - nodes.now, .zero) }
 
     func schedule(_ deployment: Deployment, on candidates: [Candidate], keeping holdings: Holdings) -> Plan {
         plans.schedule(deployment, on: candidates, keeping: holdings)
@@ -54,7 +54,7 @@ protocol Rules {
 extension Rules {
     var state: ReplicatedState { situation.nodes.state }
     var seen: Observations { situation.nodes.seen }
-    var stamp: Stamp { Stamp(situation.nodes.now) }
+    var stamp: Stamp { situation.nodes.stamp }
     var deployment: Deployment { situation.deployment }
     var timing: Timing { situation.deployment.policy.timing }
     /// The engine roles of `deployment`.
@@ -95,11 +95,20 @@ extension Rules {
         return examination.hasBlocked(group.nodes, for: timing.obstacleLimit)
     }
 
+    /// Whether the deadline of a wait has come. The status shows the same deadline.
+    func isOver(_ wait: GroupWait, of group: GroupName, after elapsed: Duration) -> Bool {
+        guard case .after(let limit, _) = state.limits(of: group).deadline(of: wait) else { return false }
+        return situation.hasPassed(limit, elapsed)
+    }
+
+    /// How long an instance has been in its stage.
+    func timeInStage(_ instance: Instance) -> Duration { stamp.time - (instance.stageSince ?? stamp.time) }
+
     /// The plan that would follow from a change of the state.
     func plan(afterChange change: (inout ReplicatedState) -> Void) -> Plan {
         var changed = state
         change(&changed)
-        let nodes = SchedulerInput(changed, seen, at: stamp.time)
+        let nodes = SchedulerInput(changed, seen, at: stamp)
         let candidates = nodes.candidates()
         return situation.schedule(deployment, on: candidates, keeping: nodes.holdings(on: candidates))
     }

@@ -223,7 +223,7 @@ struct Succession: Rules {
     /// Other groups do not wait for a group that keeps failing or has lost a node, because it may be gone for long.
     private func isDownByOrder(_ group: GroupName) -> Bool {
         let record = state.record(of: group)
-        guard !record.isGivenUp, record.series.failedStarts < Self.failedStartLimit else { return false }
+        guard !record.isGivenUp, record.ends.failedStarts < Self.failedStartLimit else { return false }
         // A router needs no test request, so it is admitted while it starts.
         let hasLoaded = state.current(of: group)?.hasLoaded == true
         let isDown = group.role == .router ? !hasLoaded : record.needsTest
@@ -234,10 +234,10 @@ struct Succession: Rules {
     /// Whether an instance of the new revision follows a failure, and has served too briefly to be trusted.
     private func hasJustRecovered(_ instance: Instance) -> Bool {
         guard instance.revision == state.revision else { return false }
-        guard let since = instance.servesSince, since <= stamp.time else { return false }
+        guard instance.hasLoaded else { return false }
         let restart = state.restartHistory.record(of: instance.name, launched: instance.generation)
         guard restart?.kind == .failure else { return false }
-        let servesFor = max(stamp.time - since, seen[instance].verdict.steadyFor ?? .zero)
-        return !situation.hasPassed(timing.returnHold, servesFor)
+        let servesFor = max(timeInStage(instance), seen[instance].verdict.steadyFor ?? .zero)
+        return !isOver(.steadiness(of: instance.name), of: instance.name, after: servesFor)
     }
 }

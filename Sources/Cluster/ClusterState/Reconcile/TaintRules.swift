@@ -10,8 +10,6 @@ import Supervision
 struct TaintRules: Rules {
     let situation: Situation
 
-    /// How long a node stays tainted after the gate has last blamed it. Nobody examines a node that the group has left.
-    private static let retention = Duration.seconds(600)
     /// The longest evidence in a taint, because an entry of the Raft log is limited.
     private static let evidenceLimit = 500
 
@@ -26,7 +24,8 @@ struct TaintRules: Rules {
         }
         let lingering = seen.lingering.sorted { ($0.key.node, $0.key.shard) < ($1.key.node, $1.key.shard) }
         for (left, time) in lingering {
-            guard next.stuckShard(on: left.node) == nil, situation.hasPassed(timing.exitLimit, time) else { continue }
+            guard next.stuckShard(on: left.node) == nil, isOver(.leftovers([left]), of: left.shard.group, after: time)
+            else { continue }
             let evidence = "the processes of \(left.shard) do not end"
             next.taint(
                 left.node, .gate(of: left.shard.group, evidence: evidence, .error), at: stamp.time,
@@ -76,10 +75,6 @@ struct TaintRules: Rules {
         }
     }
 
-    /// A fault that may heal counts as serious after this time. The vendor waits a minute, and the node needs up to two
-    /// more to tell.
-    private static let healingTime = Duration.seconds(180)
-
     func followInventories(_ next: inout ReplicatedState) {
         for (node, finding) in seen.nodeFindings.sorted(by: { $0.key < $1.key }) {
             follow(finding, of: node, &next)
@@ -97,8 +92,8 @@ struct TaintRules: Rules {
         if found?.level == .passingFault, let old, hasFailedToHeal(old) { found?.level = .fault }
         guard found != old?.nodeFinding else { return }
         let keepsLevel = found?.level == old?.nodeFinding?.level
-        // The figures in the evidence may change with each inventory, so they are renewed only after `retention`.
-        if keepsLevel, let old, !situation.hasPassed(Self.retention, stamp.time - old.since) { return }
+        // The figures in the evidence may change with each inventory, so they are renewed only after `Limits.taint`.
+        if keepsLevel, let old, !situation.hasPassed(Limits.taint, stamp.time - old.since) { return }
         next.taints.removeAll { $0 == old }
         guard let found else { return }
         next.taint(node, .impaired(found), at: stamp.time)
@@ -109,7 +104,7 @@ struct TaintRules: Rules {
     private func hasFailedToHeal(_ taint: Taint) -> Bool {
         let level = taint.nodeFinding?.level
         guard level == .passingFault || level == .fault else { return false }
-        return taint.effect == .noExecute || situation.hasPassed(Self.healingTime, stamp.time - taint.since)
+        return taint.effect == .noExecute || situation.hasPassed(Limits.healing, stamp.time - taint.since)
     }
 
     /// A finding between nodes does not show which one is wrong. While it lasts, it counts like failed starts on all of
@@ -120,10 +115,11 @@ struct TaintRules: Rules {
         let interval = timing.obstacleLimit / 2
         let isBetweenNodes = found.obstacles.contains { $0.node == nil || !$0.isAboutWeightsOrVersions }
         guard group.role.isEngine, isBetweenNodes else { return }
-        guard found.hasBlocked(group.nodes, for: interval), state.isLaunchProven(of: group.name) else { return }
-        let lastFailure = state.record(of: group.name).series.failures.last?.time
+        guard found.hasBlocked(group.nodes, for: interval), state.isOwnRevision || state.isLaunchProven(of: group.name)
+        else { return }
+        let lastFailure = state.record(of: group.name).ends.evidence.last?.time
         if let lastFailure, stamp.time - lastFailure < interval { return }
-        next.changeSeries(of: group.name, at: stamp.time) { $0.suspect(nodes, at: stamp.time) }
+        next.recordObstacle(to: group.name, among: nodes, at: stamp.time)
     }
 
     private func suspect(
@@ -134,14 +130,14 @@ struct TaintRules: Rules {
             guard $0.node == node, $0.isSuspicion, case .gate(group.name, _, _) = $0.cause else {
                 return false
             }
-            return $0.isInForce(at: stamp.time, margin: .zero - Self.retention / 2)
+            return $0.isInForce(at: stamp.time, margin: .zero - Limits.taintRenewal)
         }
         guard !isRecent else { return }
         next.taint(
             node,
             .gate(of: group.name, evidence: finding.text.shortened(to: Self.evidenceLimit), result),
             at: stamp.time,
-            for: Self.retention)
+            for: Limits.taint)
     }
 
     /// A group that has left a node does not examine it again. So the examination for another engine counts for it too,

@@ -272,6 +272,6 @@ extension SchedulerInput {
         var seen = Observations(members: state.roster.nodes)
         seen.addressHolder = holder.map { ($0, canRedirect: true) }
         for node in absent { seen.absences[node] = Absence(for: .zero, hostAnswers: true) }
-        self.init(state, seen, at: state.events.last?.time ?? WallTime(millisecondsSinceEpoch: 0))
+        self.init(state, seen, at: state.lastStamp)
     }
 }

@@ -20,11 +20,10 @@ struct AbsenceJudge: Hashable, Sendable {
     }
 
     private var probe = MasterProbe()
-    /// Since when a node is unreachable and rank 0 does not report that it serves. No `Wait` begins earlier. Otherwise
-    /// a new leader could end a serving engine because a node had been unreachable for hours before.
-    private var suspectedSince: Instant?
     /// Since when the host of a rank is silent. Nil unless the generation has served.
     private var hostSilentSince: Instant?
+    /// When this leader first saw an absent node. The wait may be older, but the host needs a moment to answer.
+    private var noticedAt: Instant?
 
     /// Whether only agents are gone, and the engine accepts connections. A busy engine fails its probes too.
     private var mayBeBusy: Bool { hostSilentSince == nil && probe.isLate }
@@ -34,24 +33,17 @@ struct AbsenceJudge: Hashable, Sendable {
         return answeredAt >= hostSilentSince
     }
 
-    mutating func wasSuspended(for duration: Duration) {
-        probe.wasSuspended(for: duration)
-        suspectedSince = suspectedSince.map { $0 + duration }
-        hostSilentSince = hostSilentSince.map { $0 + duration }
-    }
-
     mutating func masterProbed(_ result: ProbeResult, at now: Instant) {
         probe.record(result, at: now)
     }
 
     mutating func noteAllPresent() {
-        suspectedSince = nil
-        hostSilentSince = nil
-        probe.forgetFailure()
+        self = AbsenceJudge()
     }
 
     private mutating func noteAbsence(_ round: GroupRound) {
         invariant(!round.absent.isEmpty, "no node is absent")
+        noticedAt.track(true, at: round.now)
         hostSilentSince.track(round.view.hasLoaded && !round.silent.isEmpty, at: round.now)
     }
 
@@ -59,7 +51,6 @@ struct AbsenceJudge: Hashable, Sendable {
 
     mutating func decide(byReport report: ShardReport, _ round: inout GroupRound) -> GroupDecision {
         noteAbsence(round)
-        suspectedSince = report.isHealthy ? nil : hostSilentSince
         if let decision = decideSilentHost(despite: report, &round) { return decision }
         guard let reason = report.reason else { return stillServing(round) }
         return GroupDecision(.degraded, .agentsAbsent(round.absent.map(\.node), master: reason))
@@ -74,7 +65,9 @@ struct AbsenceJudge: Hashable, Sendable {
         let isConfirmed = hasAnsweredDespiteSilence || isReportNew
         if report.isHealthy, isConfirmed { return nil }
 
-        let limit = lostAt.notBefore(probe.answeredAt) + round.patience
+        let limit =
+            round.since(.silence, orFrom: lostAt.notBefore(probe.answeredAt)).notBefore(probe.answeredAt)
+            + round.patience
         let isOverdue = !round.waits(until: limit)
         if isOverdue, probe.hasFailed, !report.isHealthy {
             return GroupDecision(ending: EndCause(.nodeLost(lost.place)))
@@ -89,8 +82,6 @@ struct AbsenceJudge: Hashable, Sendable {
     mutating func decideByProbes(progressedAt: Instant, _ round: inout GroupRound) -> GroupDecision {
         let now = round.now
         noteAbsence(round)
-        let suspected = suspectedSince ?? now
-        suspectedSince = suspected
         // Another node sends the tests now, and they say more than the probe of a busy engine.
         if round.view.health.overrulesProbe, mayBeBusy { probe.countAsAnswered(at: now) }
         if let answeredAt = probe.answeredAt, now - answeredAt < round.policy.stableView {
@@ -99,6 +90,9 @@ struct AbsenceJudge: Hashable, Sendable {
             return decision
         }
 
+        // The silence began with the last answer, if that has just expired.
+        let suspected = round.since(
+            .silence, orFrom: probe.answeredAt.map { max($0, now.earlier(by: round.policy.stableView)) })
         var waits: [Wait] = []
         for lost in round.absent {
             if round.view.hasLoaded {
@@ -108,7 +102,8 @@ struct AbsenceJudge: Hashable, Sendable {
             }
         }
         guard let shortest = waits.min(by: { $0.endsAt < $1.endsAt }) else { return stillServing(round) }
-        if round.waits(until: shortest.endsAt) {
+        let hostAnswerDue = noticedAt.map { $0 + min(RankView.hostAnswerLifetime, round.policy.stableView) }
+        if round.waits(until: shortest.endsAt.notBefore(hostAnswerDue)) {
             var decision = waiting(for: shortest.rank, shortest.kind, &round)
             decision.until = shortest.limit
             return decision
@@ -123,7 +118,7 @@ struct AbsenceJudge: Hashable, Sendable {
     private func servingWait(for lost: RankView, since suspected: Instant, _ round: GroupRound) -> Wait {
         let policy = round.policy
         let silentSince = suspected.notBefore(lost.absentSince).notBefore(probe.answeredAt)
-        let resultDue = (probe.askedAt ?? suspected) + MasterProbe.resultLimit(policy)
+        let resultDue = (probe.askedAt ?? round.now) + MasterProbe.resultLimit(policy)
         let endsAt =
             switch probe.result {
             case _ where mayBeBusy: silentSince + round.patienceWithoutProof

@@ -7,7 +7,7 @@ public import Base
 import Diagnosis
 import Profiles
 
-/// What a leader remembers about one generation. A new leader starts without this memory and learns from reports.
+/// What a leader remembers about one generation. A new leader has only the starts in its ``Stopwatch``.
 public struct GroupMachine: Hashable, Sendable {
     /// The nodes read their logs and save the stacks when they hear of a finding. They get this time before the end.
     private static let evidenceTime = Duration.seconds(10)
@@ -16,11 +16,9 @@ public struct GroupMachine: Hashable, Sendable {
     /// When to decide again if nothing happens before.
     public private(set) var nextDeadline: Instant?
 
-    private var start = StartJudge()
     private var absence = AbsenceJudge()
     private var silence = SilenceHistory()
     private var firstFailureSeen: Instant?
-    private var servingSince: Instant?
     /// Since when the tests have a finding.
     private var failingSince: Instant?
     /// Since when a rank reports that it is unresponsive.
@@ -30,23 +28,16 @@ public struct GroupMachine: Hashable, Sendable {
         self.policy = policy
     }
 
-    /// The leader's node was suspended for `duration`. This time does not count for the limits on starts, absence and
-    /// silence.
-    public mutating func wasSuspended(for duration: Duration) {
-        start.wasSuspended(for: duration)
-        absence.wasSuspended(for: duration)
-        silence.wasSuspended(for: duration)
-        unresponsiveSince = unresponsiveSince.map { $0 + duration }
-    }
-
     /// The result of a probe that the leader's own node made.
     public mutating func masterProbed(_ result: ProbeResult, at now: Instant) {
         absence.masterProbed(result, at: now)
     }
 
-    public mutating func decide(_ view: GroupView, at now: Instant) -> GroupDecision {
+    public mutating func decide(_ view: GroupView, _ stopwatch: inout Stopwatch, at now: Instant) -> GroupDecision {
         let hasFailedRank = view.ranks.contains(where: \.hasFailed)
         var round = GroupRound(hasFailedRank ? view : view.withoutOverruledProbe, policy, at: now)
+        swap(&round.stopwatch, &stopwatch)
+        defer { swap(&round.stopwatch, &stopwatch) }
         silence.observe(&round)
         failingSince.track(view.health.finding != nil, at: now)
 
@@ -69,11 +60,8 @@ public struct GroupMachine: Hashable, Sendable {
         if mayHearMore, round.waits(until: since + policy.collectWindow) {
             return GroupDecision(.stopping, .collectingEnds)
         }
-        // A node that returns without its processes has rebooted.
-        for rank in failed where silence.nodes.contains(rank.node) {
-            if case .exited(.unknown, _) = rank.report?.reason {
-                return GroupDecision(ending: EndCause(.nodeLost(rank.place)))
-            }
+        if let booted = failed.first(where: { $0.report?.hasBooted == true }) {
+            return GroupDecision(ending: EndCause(.nodeLost(booted.place, hasBooted: true)))
         }
         let first = failed.min { ($0.failedAt, $0.rank) < ($1.failedAt, $1.rank) } ?? failed[0]
         return GroupDecision(ending: .failure(of: first, in: round))
@@ -90,12 +78,8 @@ public struct GroupMachine: Hashable, Sendable {
             decision.answers = .unknown
             return decision
         }
-        guard let master, master.report?.state == .ready else {
-            servingSince = nil
-            return start.decide(&round)
-        }
-        start.forgetProgress()
-        return decideServing(master, round)
+        guard let master, master.report?.state == .ready else { return StartJudge.decide(&round) }
+        return decideServing(master, &round)
     }
 
     /// Nil if no rank is unresponsive, or if a silent host may explain it. `AbsenceJudge` decides the second case.
@@ -128,17 +112,20 @@ public struct GroupMachine: Hashable, Sendable {
         if let report = round.reportOfReadyMaster {
             decision = absence.decide(byReport: report, &round)
         } else {
-            let progressedAt = start.noteProgress(round)
+            let progressedAt = StartJudge.progressedAt(&round)
             decision = absence.decideByProbes(progressedAt: progressedAt, &round)
         }
-        guard decision.answers != .no, var failing = decideByTests(round.view) else { return decision }
+        guard decision.answers != .no, var failing = decideByTests(round.view) else {
+            if decision.answers != .no { round.keep(.steady) }
+            return decision
+        }
         failing.probesMaster = decision.probesMaster
         return failing
     }
 
-    private mutating func decideServing(_ master: RankView, _ round: GroupRound) -> GroupDecision {
+    private func decideServing(_ master: RankView, _ round: inout GroupRound) -> GroupDecision {
         if let failing = decideByTests(round.view) { return failing }
-        if servingSince == nil { servingSince = round.now }
+        let servingSince = round.since(.steady)
         guard master.report?.isHealthy == true else {
             return GroupDecision(.degraded, round.view.reason(ofSilent: master))
         }
@@ -151,13 +138,12 @@ public struct GroupMachine: Hashable, Sendable {
     // MARK: - Tests
 
     /// Nil unless the group fails its tests.
-    private mutating func decideByTests(_ view: GroupView) -> GroupDecision? {
+    private func decideByTests(_ view: GroupView) -> GroupDecision? {
         let finding: CanaryFinding
         switch view.health {
         case .failing(let found, _, _), .neverAnswered(let found): finding = found
         case .unknown, .healthy, .busy: return nil
         }
-        servingSince = nil
         var decision = GroupDecision(.degraded, .failsTests(finding, isEjected: false))
         decision.answers = finding.isSlow ? .yes : .no
         return decision

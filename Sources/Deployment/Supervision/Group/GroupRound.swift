@@ -14,6 +14,8 @@ struct GroupRound {
     /// The earliest time at which a rule wants to decide again. No rule reads it.
     private(set) var nextDeadline: Instant?
 
+    var stopwatch = Stopwatch()
+
     init(_ view: GroupView, _ policy: SupervisionPolicy, at now: Instant) {
         let absent = view.ranks.filter { $0.absentSince != nil }
         self.view = view
@@ -23,8 +25,8 @@ struct GroupRound {
         silent = absent.filter { $0.isHostSilent(at: now) }
     }
 
-    var patience: Duration { policy.timing.patience(forLoad: view.load) }
-    var patienceWithoutProof: Duration { policy.timing.patienceWithoutProof(forLoad: view.load) }
+    var patience: Duration { Limits(policy.timing, load: view.load).patience }
+    var patienceWithoutProof: Duration { Limits(policy.timing, load: view.load).hangWithoutProof }
     /// `patience`, but at least the time that an unresponsive engine gets.
     var silenceLimit: Duration { max(patience, policy.unresponsiveAfter) }
 
@@ -33,6 +35,13 @@ struct GroupRound {
         guard let master = view.ranks.first, master.absentSince == nil else { return nil }
         return master.report?.state == .ready ? master.report : nil
     }
+
+    /// Since when a condition of this generation holds.
+    mutating func since(_ kind: TimedWait.Kind, progress: UInt64 = 0, orFrom start: Instant? = nil) -> Instant {
+        stopwatch.since(TimedWait(kind, view.group, view.generation.value, progress: progress), orFrom: start ?? now)
+    }
+
+    mutating func keep(_ kind: TimedWait.Kind) { stopwatch.keep(TimedWait(kind, view.group, view.generation.value)) }
 
     mutating func decideAgain(at instant: Instant) {
         nextDeadline = min(nextDeadline ?? instant, instant)

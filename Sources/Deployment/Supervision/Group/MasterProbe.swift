@@ -16,11 +16,6 @@ struct MasterProbe: Hashable, Sendable {
     /// A probe without any result is abandoned after this time.
     static func resultLimit(_ policy: SupervisionPolicy) -> Duration { policy.probeLimit * 2 }
 
-    mutating func wasSuspended(for duration: Duration) {
-        askedAt = askedAt.map { $0 + duration }
-        answeredAt = answeredAt.map { $0 + duration }
-    }
-
     mutating func record(_ result: ProbeResult, at now: Instant) {
         self.result = result
         isLate = result.isLate
@@ -34,8 +29,6 @@ struct MasterProbe: Hashable, Sendable {
     }
 
     mutating func countAsAnswered(at now: Instant) { answeredAt = now }
-
-    mutating func forgetFailure() { hasFailed = false }
 
     /// - Returns: whether the leader must send a probe now.
     mutating func beginIfDue(_ round: inout GroupRound) -> Bool {

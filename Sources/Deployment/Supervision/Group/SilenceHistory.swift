@@ -5,8 +5,6 @@ import Base
 
 /// The silent hosts of one generation and of its partners.
 struct SilenceHistory: Hashable, Sendable {
-    /// The nodes of this generation whose hosts have ever been silent.
-    private(set) var nodes: Set<NodeID> = []
     /// When the last silent host returned. It is the present while one is silent, and nil after the recovery.
     private var silentUntil: Instant?
     /// Whether a host was silent at the last decision. Nil before the first one.
@@ -15,12 +13,7 @@ struct SilenceHistory: Hashable, Sendable {
     /// Whether a host is silent, or has just returned.
     var awaitsNetwork: Bool { silentUntil != nil }
 
-    mutating func wasSuspended(for duration: Duration) {
-        silentUntil = silentUntil.map { $0 + duration }
-    }
-
     mutating func observe(_ round: inout GroupRound) {
-        for rank in round.silent { nodes.insert(rank.node) }
         let isSilent = round.view.isPartnerSilent || !round.silent.isEmpty
         // A new leader may follow a cut of the network that it has not seen.
         let isInherited = round.view.hasLoaded && round.view.load != nil

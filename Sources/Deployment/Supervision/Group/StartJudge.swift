@@ -4,47 +4,28 @@
 import Base
 import Diagnosis
 
-/// What a leader remembers about the start of one generation.
-struct StartJudge: Hashable, Sendable {
-    private struct RankLoad: Hashable, Sendable {
-        let state: ShardState?
-        let progress: LoadingProgress?
-        let work: Int?
-    }
+enum StartJudge {
 
     /// So many times `loadStall` outlasts SGLang's own limit for a warm-up, 30 minutes.
     private static let unseenWorkFactor = 5
-
-    /// What each rank had reported at `progressedAt`.
-    private var loads: [RankLoad] = []
-    private var progressedAt: Instant?
-    /// Since when an obstacle on its node keeps a rank from starting.
-    private var obstructedSince: Instant?
 
     /// How long these ranks may make no progress.
     static func stallLimit(of ranks: [RankView], _ policy: SupervisionPolicy) -> Duration {
         ranks.mustShowProgress ? policy.loadStall : policy.loadStall * unseenWorkFactor
     }
 
-    mutating func wasSuspended(for duration: Duration) {
-        progressedAt = progressedAt.map { $0 + duration }
-        obstructedSince = obstructedSince.map { $0 + duration }
-    }
-
-    /// - Returns: when a rank last made progress.
-    mutating func noteProgress(_ round: GroupRound) -> Instant {
-        let current = round.view.ranks.map {
-            RankLoad(state: $0.report?.state, progress: $0.report?.progress, work: $0.report?.work)
+    /// When a rank last made progress.
+    static func progressedAt(_ round: inout GroupRound) -> Instant {
+        var bytes: [UInt8] = []
+        for case let report? in round.view.ranks.map(\.report) {
+            bytes += report.state.rawValue.utf8
+            bytes += String(report.work).utf8
+            if let progress = report.progress { bytes += progress.json.compact.utf8 }
         }
-        if let progressedAt, current == loads { return progressedAt }
-        loads = current
-        progressedAt = round.now
-        return round.now
+        return round.since(.stall, progress: bytes.fnv1a >> 32)
     }
 
-    mutating func forgetProgress() { progressedAt = nil }
-
-    mutating func decide(_ round: inout GroupRound) -> GroupDecision {
+    static func decide(_ round: inout GroupRound) -> GroupDecision {
         if let obstructed = decideObstructed(&round) { return obstructed }
         if let stalled = decideStalled(&round) { return stalled }
         var decision = GroupDecision(.starting, startingReason(round.view))
@@ -55,27 +36,22 @@ struct StartJudge: Hashable, Sendable {
     }
 
     /// A rank that cannot start fails its generation, so that the group may try other nodes.
-    private mutating func decideObstructed(_ round: inout GroupRound) -> GroupDecision? {
+    private static func decideObstructed(_ round: inout GroupRound) -> GroupDecision? {
         let rank = round.view.ranks.first { $0.report?.state == .waiting && $0.report?.reason != nil }
-        obstructedSince.track(rank != nil, at: round.now)
-        guard let rank, let since = obstructedSince else { return nil }
         // Before the first load, an operator may still be preparing the nodes.
-        guard round.view.load != nil else { return nil }
-        let limit = since + round.policy.obstacleLimit
+        guard let rank, round.view.load != nil else { return nil }
+        let limit = round.since(.obstacle) + round.policy.obstacleLimit
         if round.waits(until: limit) { return nil }
         return GroupDecision(ending: EndCause(.rankFailed(rank.problem)))
     }
 
     /// Warns of a load without progress, and later ends it.
-    private mutating func decideStalled(_ round: inout GroupRound) -> GroupDecision? {
+    private static func decideStalled(_ round: inout GroupRound) -> GroupDecision? {
         let ranks = round.view.ranks
         let master = ranks.first?.report
         let isKnownToLoad = master?.state == .loading && master?.reason != .deploymentUnknown
-        guard isKnownToLoad, let laggard = ranks.laggard else {
-            forgetProgress()
-            return nil
-        }
-        let since = noteProgress(round)
+        guard isKnownToLoad, let laggard = ranks.laggard else { return nil }
+        let since = progressedAt(&round)
         let limit = Self.stallLimit(of: ranks, round.policy)
         guard round.waits(until: since + limit) else {
             let culprit = ranks.blocked ?? laggard
@@ -92,7 +68,7 @@ struct StartJudge: Hashable, Sendable {
         return decision
     }
 
-    private func startingReason(_ view: GroupView) -> GroupReason? {
+    private static func startingReason(_ view: GroupView) -> GroupReason? {
         if let waiting = view.ranks.first(where: { $0.report?.state == .waiting }) {
             return .rank(waiting.problem)
         }

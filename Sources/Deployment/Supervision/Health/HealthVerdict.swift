@@ -72,17 +72,18 @@ extension GroupView {
             let limit = max(timing.unresponsiveAfter, timing.settleAfter)
             return takesTraffic ? nil : limit...limit
         }
+        let limits = Limits(timing, load: load)
         var limit = timing.unresponsiveAfter
         // A stall may end by itself. The longer a load takes, the more a wait can save.
         if finding.symptom == .timeout || finding.evidence == .unreachable {
-            limit = max(limit, (load ?? .zero) / 4)
+            limit = limits.hang
         }
         // A path that seems blocked may open again. Another load on the same nodes would only delay that.
         if repeatsRestart, [.unexplained, .unreachable].contains(finding.evidence) {
             limit = max(limit, timing.unresponsiveAfter * Self.repeatedRestartFactor)
         }
         // TCP needs time after the return of a node.
-        if awaitsNetwork { limit = max(limit, timing.patience(forLoad: load)) * Self.networkFactor }
-        return limit...max(limit, timing.patienceWithoutProof(forLoad: load))
+        if awaitsNetwork { limit = max(limit, limits.patience) * Self.networkFactor }
+        return limit...max(limit, limits.hangWithoutProof)
     }
 }

@@ -23,9 +23,11 @@ extension EndReason {
         case .canaryFailed(_, let finding): finding.text
         case .accused(let place, let seen):
             "\(place.text) failed first, according to the other ranks. What was seen: \(seen.text)"
-        case .nodeLost(let place, let hostAnswers, let time?):
+        case .nodeLost(let place, _, _, hasBooted: true):
+            "\(place.holder), has booted again, or has lost all its processes"
+        case .nodeLost(let place, let hostAnswers, let time?, _):
             "\(Self.loss(place, hostAnswers)) and \(Self.stall(time))"
-        case .nodeLost(let place, let hostAnswers, nil):
+        case .nodeLost(let place, let hostAnswers, nil, _):
             Self.loss(place, hostAnswers) + (hostAnswers ? ", and the engine does not answer" : "")
         case .failedAfterLoss(let place, let problem): "\(Self.loss(place, false)); \(problem.text)"
         case .planChanged: "the plan has changed"

@@ -22,6 +22,7 @@ public struct WatchedGroup: Sendable {
     private(set) var verdict = HealthVerdict.unknown
 
     private var probes: ShardMachine
+    private var stopwatch = Stopwatch()
     private var machine = GroupMachine(policy: SupervisionPolicy())
     private var readings: Subject
     private var readingCount = 0
@@ -132,7 +133,8 @@ public struct WatchedGroup: Sendable {
         view.health = health
         view.load = isRouter ? nil : settings.load
         view.takesTraffic = !told.contains(.wouldEject)
-        let decision = machine.decide(view, at: now)
+        let decision = machine.decide(view, &stopwatch, at: now)
+        stopwatch.endRound()
         verdict = decision.verdict(on: view, at: now)
         forecast = restartForecast(view, at: wall)
         let found = resultOfDecision(decision) ?? resultOfTests(canary, analysis) ?? resultOfReadings(settings)

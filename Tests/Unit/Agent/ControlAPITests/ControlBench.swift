@@ -138,7 +138,7 @@ final class RememberingAgent: ControlSource {
     }
 
     var previewed: [[Order]] = []
-    var preview = Preview(of: [], in: SchedulerInput(ReplicatedState(), Observations(members: []), at: stamp.time)).json
+    var preview = Preview(of: [], in: SchedulerInput(ReplicatedState(), Observations(members: []), at: stamp)).json
 
     func operate(_ request: OperatorRequest, by name: String?, completion: @escaping (PeerAnswer) -> Void) {
         if let name { askers.append(name) }

@@ -148,9 +148,10 @@ import Testing
         #expect(state.events.last?.text == "prefill-0 serves, 61.2 s after its launch")
         state.end()
         state.launch()
-        // Another leader's clock may be behind.
-        state.load(at: WallTime(millisecondsSinceEpoch: .min))
-        #expect(state.events.last?.text == "prefill-0 serves; restart of generation 1 (failure)")
+        // The node's measurement counts, whatever the clocks of the leaders say.
+        let prefill = GroupName("prefill-0")
+        state.loaded(state.record(of: prefill).id, in: .seconds(12), Stamp(Fixture.time + .seconds(28_800)))
+        #expect(state.expectedLoad(of: prefill) == .seconds(12))
     }
 
     @Test func `each arrival and each loss of a node is recorded once`() {

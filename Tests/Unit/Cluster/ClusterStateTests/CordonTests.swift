@@ -53,7 +53,7 @@ import Testing
         state.seed(Fixture.deployment("a"), from: second, Fixture.stamp)
         let isIdle = [nil, order].map { order in
             if let order { state.take(order) }
-            let next = reconciler.reconcile(state, Observations(members: []), at: Fixture.time).next
+            let next = reconciler.reconcile(state, Observations(members: []), at: Fixture.stamp).next
             return next?.ranks(of: NodeID("node-1")).isEmpty
         }
         #expect(isIdle == [false, true])

@@ -2,6 +2,7 @@
 
 import Base
 import ClusterState
+@testable import Worlds
 import Planning
 import Supervision
 import Testing

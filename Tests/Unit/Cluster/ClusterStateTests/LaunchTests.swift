@@ -9,6 +9,7 @@ import Supervision
 import Testing
 
 @testable import ClusterState
+@testable import Worlds
 
 @Suite struct LaunchTests {
     private static let (prefill, decode) = (GroupName("prefill-0"), GroupName("decode-0"))
@@ -35,7 +36,7 @@ import Testing
     private mutating func wait(of group: GroupName = decode) -> Wait? {
         var reconciler = Reconciler()
         for _ in 0..<20 {
-            let decision = reconciler.reconcile(state, seen, at: Fixture.time)
+            let decision = reconciler.reconcile(state, seen, at: Fixture.stamp)
             dueIn = decision.dueIn
             guard let next = decision.next else {
                 #expect((decision.waits[group] == nil) == (state.current(of: group) != nil))
@@ -128,7 +129,7 @@ import Testing
     @Test mutating func `a cordon does not move the router of a suspect node`() throws {
         let (node, router) = (NodeID("n1"), GroupName("router"))
         state.take(.restart(Self.prefill, .atOnce))
-        state.suspect(node, of: Self.prefill, at: Fixture.time)
+        state.suspect(node, of: Self.prefill, at: Fixture.stamp.time)
         _ = wait(of: Self.prefill)
         try #require(state.ranks(of: node).map(\.group) == [router])
         state.take(.cordon(node, .cordon))
@@ -150,10 +151,10 @@ import Testing
     mutating func `the examination of another group refutes an error, but no guess`(result: Taint.GateResult) {
         state.take(.cordon(Self.spare, .cordon))
         state.take(.restart(Self.decode, .atOnce))
-        state.taint(Self.last, .gate(of: Self.prefill, evidence: "no route", result), at: Fixture.time)
+        state.taint(Self.last, .gate(of: Self.prefill, evidence: "no route", result), at: Fixture.stamp.time)
         facts.gate = .examined(Gate.Examination(obstacles: []))
         _ = wait()
-        #expect(state.taints(of: Self.last, at: Fixture.time).isEmpty == (result == .error))
+        #expect(state.taints(of: Self.last, at: Fixture.stamp.time).isEmpty == (result == .error))
     }
 
     @Test mutating func `a prefill group returns only when decode has noticed its end`() throws {
@@ -170,7 +171,7 @@ import Testing
         new.modelPath = "/new"
         state.take(.restart(Self.decode, .atOnce))
         state.take(.apply(new))
-        let next = reconciler.reconcile(state, seen, at: Fixture.time).next
+        let next = reconciler.reconcile(state, seen, at: Fixture.stamp).next
         #expect(next?.plan?.revision == 2 && next?.current(of: Self.decode) == nil)
     }
 
@@ -229,7 +230,7 @@ import Testing
     @Test mutating func `a generation that has been healthy long enough clears the failure count`() {
         state.end("decode-0")
         state.launch("decode-0")
-        state.load("decode-0")
+        state.loaded(state.record(of: Self.decode).id, in: .seconds(60), Fixture.stamp)
         state.update(state.record(of: Self.decode).id) { $0.hasPassed = true }
         for (seconds, failures, due) in [(299, 1, Duration.seconds(1)), (300, 0, nil), (0, 0, nil)] {
             seen.instances[state.record(of: Self.decode).id, default: InstanceFacts()].verdict =

@@ -67,7 +67,7 @@ import Testing
             }
         var seen = Observations(members: nodes)
         seen.addressHolder = holder
-        return Preview(of: [action], in: SchedulerInput(state, seen, at: Fixture.time))
+        return Preview(of: [action], in: SchedulerInput(state, seen, at: Fixture.stamp))
     }
 
     private func text(_ preview: Preview) -> String {

@@ -2,6 +2,7 @@
 
 import Base
 import ClusterState
+@testable import Worlds
 import Planning
 import Profiles
 import Supervision
@@ -10,7 +11,7 @@ import Testing
 extension World {
     /// Runs until the cluster must be whole, and expects that the judge has no complaint.
     mutating func expectWhole(sourceLocation: SourceLocation = #_sourceLocation) {
-        run(for: client.convergenceTime(in: self) + .seconds(3600))
+        run(for: Allowed(self).convergence + .seconds(3600))
         expect(client.isServed, sourceLocation: sourceLocation)
     }
 
@@ -120,7 +121,7 @@ extension World {
         var world = try Layout(shape: "1P1D", nodes: 4, memfabric: "1.1.3", hasFallback: true).world()
         let loads = world.loads
         world.inject(.defect(decodeNode, .hungDriver))
-        world.run(for: Timing().exitLimit + .seconds(30))
+        world.run(for: Limits(Timing()).exit + .seconds(30))
         world.mend(decodeNode)
         world.expectWhole()
         world.expect(world.loads == loads + 1)

@@ -4,23 +4,25 @@
 
 import Base
 import ClusterState
+@testable import Worlds
 import Glibc
 import Planning
 import Profiles
 import Supervision
 import Testing
 
-private let isThorough = getenv("GLM_TEST_NIGHTLY") != nil
 let chosenCase = getenv("GLM_TEST_CASE").map { String(cString: $0) }
 private let careful = Strategy(mayInterrupt: false)
 
-/// All cases take hours. So a run takes one share of them, which GLM_TEST_COMMIT selects. GLM_TEST_SHARES asks for more
-/// shares.
+/// `Tests/run world` sets `1/2` and `2/2` for two processes that run all cases.
+private let part = getenv("GLM_TEST_PART").map { String(cString: $0).split(separator: "/").compactMap { UInt64($0) } }
+
+/// Every other run takes the same share of the cases, so a failure belongs to its commit.
 private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
     if let chosenCase { return name.contains(chosenCase) }
-    let commit = getenv("GLM_TEST_COMMIT").map { String(cString: $0) } ?? ""
-    let shares = getenv("GLM_TEST_SHARES").flatMap { UInt64(String(cString: $0)) } ?? (isThorough ? 20 : 1)
-    return ((commit + name).utf8.fnv1a >> 8) % share < shares
+    let number = name.utf8.fnv1a >> 8
+    guard let part else { return number % share == 0 }
+    return number % part[1] + 1 == part[0]
 }
 
 @Suite struct ReconcileTests {
@@ -32,7 +34,9 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
             name.isEmpty
             ? ""
             : "\nrepeat it: GLM_TEST_CASE='\(name)' Tests/run only ClusterStateTests.ReconcileTests"
-        Issue.record("\(complaint)\(replay)\n\(world.story)", sourceLocation: sourceLocation)
+        Issue.record(
+            "\(complaint)\(replay)\n\(world.story(lines: chosenCase == nil ? 70 : .max))",
+            sourceLocation: sourceLocation)
         return false
     }
 
@@ -54,7 +58,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
             if let order = change.order(in: world, strategy) {
                 // An operator accepts an interruption only where the preview shows one. A fault may then make it
                 // necessary.
-                let seen = SchedulerInput(world.state, Observations(members: world.nodes), at: world.stamp.time)
+                let seen = SchedulerInput(world.state, Observations(members: world.nodes), at: world.stamp)
                 guard !strategy.mayInterrupt || Preview(of: [order], in: seen).interrupts else {
                     continue
                 }
@@ -62,18 +66,22 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
                 world.give(order)
             }
             steps.append(world)
-            world.run(for: .seconds(7200)) { steps.append($0) }
+            world.run(for: .seconds(7200)) { step in
+                // A fault cannot come between two commits of one instant.
+                if steps.count > 1, steps.last?.now == step.now { steps.removeLast() }
+                steps.append(step)
+            }
             guard check(world) else { return }
             for (index, step) in steps.enumerated() {
                 for number in Fault.all(on: step.nodes[0].node).indices {
                     let name = "\(layout): \(change) \(strategy.mayInterrupt) step \(index) fault \(number)."
                     // The faults of one step hit different nodes.
                     let node = step.nodes[Int(name.utf8.fnv1a >> 32) % step.nodes.count].node
-                    guard isChosen(name, oneIn: 211) else { continue }
+                    guard isChosen(name, oneIn: 41) else { continue }
                     var faulty = step
-                    faulty.inject(Fault.all(on: node)[number])
-                    faulty.run(for: faulty.client.convergenceTime(in: faulty) + .seconds(3700))
-                    guard check(faulty, name) else { return }
+                    if (name.utf8.fnv1a >> 48) % 4 == 0 { faulty.elect(every: .seconds(50), times: 12) }
+                    faulty.endure(Fault.all(on: node)[number])
+                    check(faulty, name)
                 }
             }
         }
@@ -85,7 +93,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         var world = try layout.world()
         guard let order = change.order(in: world, Strategy()) else { return }
         let preview = Preview(
-            of: [order], in: SchedulerInput(world.state, Observations(members: world.nodes), at: world.stamp.time))
+            of: [order], in: SchedulerInput(world.state, Observations(members: world.nodes), at: world.stamp))
         let loads = world.loads
         world.client.acceptsInterruption = preview.interrupts
         world.give(order)
@@ -142,7 +150,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
             world.run(for: chance.duration(in: .seconds(10)...(.seconds(chance.chance(0.5) ? 3600 : 2 * 86_400))))
         }
         // The last defect is mended within three days.
-        world.run(for: .seconds(3 * 86_400) + world.client.convergenceTime(in: world))
+        world.run(for: .seconds(3 * 86_400) + Allowed(world).convergence)
         check(world, name)
     }
 
@@ -173,7 +181,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         world.run(for: .seconds(3600))
         #expect(world.client.isServed && world.loads == loads + 2, "\(world.story)")
         #expect(world.state.taints.map(\.node) == [node] && world.state.taints.map(\.effect) == [.preferNoSchedule])
-        world.run(for: FailureSeries.memory)
+        world.run(for: Limits.failureMemory)
         #expect(world.state.taints(of: node, at: world.stamp.time).isEmpty && world.loads == loads + 2)
     }
 
@@ -267,6 +275,15 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         #expect(record.lastGeneration.value == 2 && record.lastFailure?.isAtFirstTest == true, "\(world.story)")
         #expect(world.client.isServed == layout.hasFallback, "\(world.story)")
         #expect(!world.state.revisions[0].isProven && world.state.revision <= 2)
+    }
+
+    @Test func `a fallback with the same name of a group gets its own attempts`() throws {
+        var broken = try #require(try serving("mixed", nodes: 2, hasFallback: true).state.deployment)
+        broken.profile.roles[0].environment.append(World.testCrashVariable)
+        var world = World(broken, nodes: 2, memfabric: "1.1.3", load: .seconds(360))
+        world.client.isJudging = false
+        world.run(for: .seconds(86_400))
+        #expect(world.client.isServed && world.loads == 3, "\(world.story)")
     }
 
     @Test(arguments: ["2P1D", "4P1D"], [World.Defect.badDie, .otherDriver])

@@ -2,6 +2,7 @@
 
 import Base
 import ClusterState
+@testable import Worlds
 import Planning
 import Profiles
 import Supervision
@@ -134,7 +135,7 @@ import Testing
     @Test func `a node that fails each load stays a suspect`() throws {
         var world = try Layout(shape: "4P1D", nodes: 6).world()
         world.inject(.defect(NodeID("n2"), .failsLoads(isBlamed: true)))
-        world.run(for: FailureSeries.memory * 2)
+        world.run(for: Limits.failureMemory * 2)
         #expect(!world.state.taints(of: NodeID("n2"), at: world.stamp.time).isEmpty, "\(world.story)")
     }
 }

@@ -27,8 +27,17 @@ import WireProtocol
     }
 
     @Test func `an engine in a row without a first answer has passed only if it gets requests`() throws {
-        let instances = try Sample.instances.map { try Instance(decoding: withoutLastElement($0.encoded)) }
+        let instances = try Sample.instances.map {
+            try Instance(decoding: withoutLastElement(withoutLastElement($0.encoded)))
+        }
         #expect(instances.filter(\.hasPassed).map(\.stage) == [.serving])
+    }
+
+    @Test func `a row of 2.1.0 keeps its failures, and loses a load that no engine needs`() throws {
+        var record = Sample.failedGroup
+        record.lastLoad = .seconds(28_817)
+        let old = try GroupRecord(decoding: withoutLastElement(record.encoded))
+        #expect(old.failures == 1 && old.lastLoad == .seconds(900))
     }
 
     @Test func `the view of a leader shows whether it knows a pause`() throws {

@@ -170,7 +170,10 @@ extension Sample {
         ("a revision", changed { $0.revisions = [revision(10, by: .order(requester))] }),
         ("two groups", changed { $0.groups = [failedGroup, GroupRecord(name: router.name)] }),
         ("every stage", changed { $0.instances = instances }),
-        ("a taint", changed { $0.taint(node, .failures(of: decode.name), at: time, for: .seconds(60)) }),
+        (
+            "a taint",
+            changed { $0.taint(node, .failures(of: decode.name), at: LogTime(stored: time), for: .seconds(60)) }
+        ),
         ("a restart", changed { $0.restartHistory = RestartHistory(records: [restart], tallies: [tally]) }),
         ("the full service", changed { $0.service.current = Service(.full) }),
         ("a reduced service", changed { $0.service.current = Service(.reduced, because: .noNodes) }),
@@ -182,6 +185,8 @@ extension Sample {
                 $0.pause = Pause(since: WallTime(millisecondsSinceEpoch: 1), until: nil, askedBy: nil)
             }
         ),
+        ("a stamp", changed { $0.setClock(Stamp(time)) }),
+        ("a wait", changed { $0.recordWaits([TimedWait(.absence, on: node): .seconds(2)], Stamp(time)) }),
         ("a failed return", changed { $0.fallback.failedReturns = 1 }),
     ]
 
@@ -224,11 +229,13 @@ extension Sample {
             isProven: true)
     }
 
-    private static var failedGroup: GroupRecord {
+    static var failedGroup: GroupRecord {
         var record = GroupRecord(name: decode.name)
         (record.generation, record.lastGeneration, record.lastEnd) = (generation, generation.next, failure.reason)
-        (record.needsTest, record.isGivenUp, record.failures, record.restarts) = (true, true, 1, 2)
-        record.series.add(.init(diagnosedFailure, on: decode.nodes, isStart: true, at: time), isEngine: true)
+        (record.needsTest, record.isGivenUp, record.restarts) = (true, true, 2)
+        var end = End(.failure, revision: 1, at: LogTime(stored: time))
+        end.evidence = NodeEvidence(diagnosedFailure, on: decode.nodes, isStart: true, at: end.time)
+        record.ends.add(end)
         record.lastFailure = GroupFailure(generation: generation, cause: failure, time: time, amendments: 1)
         (record.lastLoad, record.formerCluster) = (.seconds(361), ClusterNumber(.max))
         return record
@@ -307,7 +314,7 @@ extension Sample {
             .order(.drain, .atOnce), .losses(2), .failures(of: group),
             .gate(of: group, evidence: "die 5 is held", .error),
         ]
-        for cause in causes { state.taint(node, cause, at: time) }
+        for cause in causes { state.taint(node, cause, at: LogTime(stored: time)) }
         state.maintenance = maintenance
         let authors: [Revision.Author] = [
             .file(of: node), .order(nil), .fallback(of: 2), .retry(of: 2),

@@ -156,7 +156,7 @@ import Testing
             if isBooting { seen.absences[node(3)] = Absence(for: .zero, hostAnswers: true) }
             let next =
                 reconciler.reconcile(
-                    state, seen, at: WallTime(millisecondsSinceEpoch: 0) + .seconds(seconds)
+                    state, seen, at: Stamp(WallTime(millisecondsSinceEpoch: 0) + .seconds(seconds))
                 ).next ?? state
             #expect(
                 (next.cordon(of: node(3)) == nil) == isReleased && next.isWanted(GroupName("prefill-2")) == isReleased)

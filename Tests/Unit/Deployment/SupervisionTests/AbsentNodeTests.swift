@@ -42,15 +42,15 @@ import Testing
         #expect(group.decide().end?.kind == .nodeLost)
     }
 
-    @Test func `a leader that was suspended probes the engine again before it ends a generation`() {
+    @Test func `a new leader probes the engine again before it ends a generation`() {
         var group = GroupDriver.serving()
         group.lose(0)
         #expect(group.decide().probesMaster)
         group.engineAnswers(.answers)
         #expect(group.decide(after: .seconds(1)).end == nil)
-        group.sleep(stableView * 3)
-        #expect(group.decide().end == nil)
-        #expect(group.decide(after: .seconds(4)).probesMaster)
+        group.elect(after: stableView * 3)
+        let decision = group.decide()
+        #expect(decision.end == nil && decision.probesMaster)
         group.engineAnswers(.refused)
         #expect(group.decide(after: stableView).end?.kind == .nodeLost)
     }

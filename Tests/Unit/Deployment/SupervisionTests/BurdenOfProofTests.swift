@@ -16,10 +16,10 @@ private let pair = ["prefill-0", "decode-0"]
 
     @Test(
         arguments: [
-            (.says("a b"), false, 1200, 60), (.frozen, false, 20, 60), (.frozen, false, 1200, 300),
+            (.says("a b"), false, 1200, 60), (.frozen, false, 20, 60), (.frozen, false, 1200, 120),
             (.stopped, true, 20, 60),
             (.losesRequests, false, 400, 100), (.frozen, true, 20, 300),
-            (.frozen, true, 1200, 1200), (.losesRequests, true, 20, 300),
+            (.frozen, true, 1200, 900), (.losesRequests, true, 20, 300),
             (.silent, false, 20, 300), (.silent, true, 600, 600),
         ] as [(CanaryBench.Condition, Bool, Int, Int)], ["prefill-0", "decode-0", "mixed-0"])
     func `the weaker the evidence, the later a group ends`(

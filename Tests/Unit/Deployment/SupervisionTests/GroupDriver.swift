@@ -9,6 +9,7 @@ struct GroupDriver {
     static let wallStart: Int64 = 1_795_547_128_120
 
     private var machine: GroupMachine
+    private var stopwatch = Stopwatch()
     var now = Instant.zero + .seconds(1000)
     var view: GroupView
 
@@ -72,14 +73,9 @@ struct GroupDriver {
         lose(index, since: view.ranks[index].absentSince, hostAnswers: true)
     }
 
-    /// The leader's agent is suspended for a time.
-    mutating func sleep(_ duration: Duration) {
-        now = now + duration
-        machine.wasSuspended(for: duration)
-    }
-
     mutating func decide() -> GroupDecision {
-        machine.decide(view, at: now)
+        defer { stopwatch.endRound() }
+        return machine.decide(view, &stopwatch, at: now)
     }
 
     mutating func decide(after duration: Duration) -> GroupDecision {
@@ -93,9 +89,16 @@ struct GroupDriver {
 
     var nextDeadline: Instant? { machine.nextDeadline }
 
-    /// A new leader starts without any history.
+    /// A new leader starts, and no wait was agreed.
     mutating func changeLeader(to policy: SupervisionPolicy = Self.policy) {
         machine = GroupMachine(policy: policy)
+        stopwatch = Stopwatch()
+    }
+
+    /// A new leader continues the waits after this time.
+    mutating func elect(after duration: Duration) {
+        now = now + duration
+        machine = GroupMachine(policy: Self.policy)
     }
 }
 

@@ -5,7 +5,7 @@ import Supervision
 import Testing
 
 @Suite struct ObstructedStartTests {
-    @Test func `a suspension of the leader does not count towards the obstacle limit`() {
+    @Test func `the obstacle limit runs on under a new leader`() {
         let limit = GroupDriver.policy.obstacleLimit
         let obstacle = ShardReason.portInUse(Endpoint(host: "10.0.0.1", port: 8000), "held")
         var group = GroupDriver()
@@ -16,7 +16,7 @@ import Testing
         #expect(group.decide().end == nil)
         #expect(group.decide(after: limit - .seconds(2)).end == nil)
 
-        group.sleep(limit * 2)
+        group.elect(after: .zero)
         #expect(group.decide().end == nil)
         #expect(group.decide(after: .seconds(1)).end == nil)
         let end = group.decide(after: .seconds(1)).end

@@ -2,7 +2,7 @@
 
 import Base
 import Diagnosis
-import Supervision
+@testable import Supervision
 import Testing
 
 @Suite struct RestartRuleTests {
@@ -25,18 +25,20 @@ import Testing
         return EndCause(.crash, diagnosis: Diagnoser.diagnose(findings, nodes: [first, second]))
     }
 
-    private typealias Failure = FailureSeries.Failure
+    private typealias Failure = NodeEvidence
 
     private static func start(_ cause: EndCause, on nodes: [NodeID] = [first, second]) -> Failure {
-        Failure(cause, on: nodes, isStart: true, at: WallTime(millisecondsSinceEpoch: 0))
+        Failure(cause, on: nodes, isStart: true, at: LogTime(stored: WallTime(millisecondsSinceEpoch: 0)))
     }
 
     private static func crash(_ cause: EndCause, hour: Int64 = 0) -> Failure {
-        Failure(cause, on: [first, second], isStart: false, at: WallTime(millisecondsSinceEpoch: hour * 3_600_000))
+        Failure(
+            cause, on: [first, second], isStart: false,
+            at: LogTime(stored: WallTime(millisecondsSinceEpoch: hour * 3_600_000)))
     }
 
-    private func series(ofStarts causes: [EndCause], isEngine: Bool = true) -> FailureSeries {
-        causes.reduce(into: FailureSeries()) { $0.add(Self.start($1), isEngine: isEngine) }
+    private func series(ofStarts causes: [EndCause], isEngine: Bool = true) -> EndHistory {
+        causes.reduce(into: EndHistory()) { $0.add(Self.start($1), isEngine: isEngine) }
     }
 
     @Test(
@@ -80,17 +82,17 @@ import Testing
             (Array(repeating: crash(failure("process-killed", others: [0])), count: 3), []),
             (Array(repeating: crash(failure("exception")), count: 3), []),
             (Array(repeating: start(failure(ofCommand)), count: 3), []),
-        ] as [([FailureSeries.Failure], [NodeID])])
+        ] as [([NodeEvidence], [NodeID])])
     func `a revision that has served leaves its suspects, and is never given up`(
-        failures: [FailureSeries.Failure], suspects: [NodeID]
+        failures: [NodeEvidence], suspects: [NodeID]
     ) {
-        let series = failures.reduce(into: FailureSeries()) { $0.add($1, isEngine: true) }
+        let series = failures.reduce(into: EndHistory()) { $0.add($1, isEngine: true) }
         #expect(series.suspicion.suspects == suspects)
         #expect(!series.rule(on: [Self.first, Self.second], budget: 1, mayGiveUp: false).givesUp)
     }
 
     @Test func `the same exception twice under traffic points to a request`() {
-        var series = FailureSeries()
+        var series = EndHistory()
         for expected in [nil, 2] {
             series.add(Self.crash(Self.failure("exception")), isEngine: true)
             #expect(series.suspicion.crashes(likeLastOf: series) == expected)
@@ -105,14 +107,21 @@ import Testing
     @Test func `a better diagnosis changes the rule`() {
         let (old, new) = (Self.failure("process-exited"), Self.failure(Self.ofCommand))
         var starts = series(ofStarts: [old])
-        starts.replace(old, by: new)
+        starts.correct(old, to: new)
         #expect(starts.rule(on: [Self.first], budget: 5, mayGiveUp: true) == .cannotHeal)
     }
 }
 
-extension FailureSeries {
+extension EndHistory {
+    fileprivate mutating func add(_ evidence: NodeEvidence, isEngine: Bool) {
+        var end = End(.failure, revision: 1, at: evidence.time)
+        end.isFailedStart = evidence.isStart
+        end.evidence = isEngine ? evidence : nil
+        add(end)
+    }
+
     fileprivate var suspicion: Suspicion {
-        Suspicion([self], at: WallTime(millisecondsSinceEpoch: 0))
+        Suspicion([self], at: LogTime(stored: WallTime(millisecondsSinceEpoch: 0)))
     }
 
     fileprivate func rule(on nodes: [NodeID], budget: Int, mayGiveUp: Bool) -> RestartRule {

@@ -97,6 +97,9 @@ enum Fault: Hashable, Sendable {
     /// The engine on that node ends, and the node has the defect from then on.
     case defect(NodeID, World.Defect)
 
+    /// A node that has lost its power says so. So nobody can take this fault for a bad change.
+    var isLossOfPower: Bool { if case .lose = self { true } else { self == .powerCut } }
+
     static func all(on node: NodeID) -> [Fault] {
         let defects: [World.Defect] = [
             .crashes(after: .seconds(40)), .crashes(after: .seconds(330)),
@@ -130,15 +133,20 @@ enum Fault: Hashable, Sendable {
 extension World {
     mutating func inject(_ fault: Fault) {
         note("FAULT \(fault)")
-        client.noteChange(at: now, isFault: true)
+        client.noteChange(at: now, isFault: !fault.isLossOfPower)
         faults += 1
         switch fault {
-        case .newLeader: leader = Leader(since: now)
+        case .newLeader: elect()
         case .powerCut:
             for (index, node) in nodes.enumerated() {
                 inject(.lose(node.node, for: .seconds(120 + 20 * index)))
             }
-            later(.seconds(120)) { $0.leader = Leader(since: $0.now) }
+            // A majority must have booted.
+            let outage = Duration.seconds(120 + 20 * (nodes.count / 2))
+            elect()
+            timeWithoutAgents += now + outage - max(now, leaderReturns)
+            leaderReturns = now + outage
+            later(outage) { $0.elect() }
         case .storageAway(let time):
             storageReturns = max(storageReturns, now + time)
             if let last = state.current.last(where: { $0.role == .decode || $0.role == .mixed }) {
@@ -161,6 +169,18 @@ extension World {
             kill(on: node, \.isEngine)
         }
         judge(isCausedByCluster: false)
+    }
+
+    /// Injects a fault, and runs until the cluster must be whole. Somebody mends a defect after six loads.
+    mutating func endure(_ fault: Fault) {
+        inject(fault)
+        if case .defect(let node, _) = fault {
+            run(for: load * 6)
+            mend(node)
+        }
+        // Missing storage returns within an hour.
+        run(for: .seconds(3700))
+        run(for: Allowed(self).convergence)
     }
 
     private mutating func takeAway(_ node: NodeID, _ kind: Absence.Kind, for time: Duration) {

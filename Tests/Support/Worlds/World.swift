@@ -60,7 +60,7 @@ struct World {
     /// The processes of one launch.
     struct Engine {
         let launch: Launch
-        let loadedAt: Duration
+        let startedAt, loadedAt: Duration
         /// When and where it ends by itself. Without a node, all ranks fail together.
         var death: (time: Duration, node: NodeID?)?
         var hasLostPower = false
@@ -111,7 +111,14 @@ struct World {
     private var decisionDue: Duration?
     /// When the routers follow the last change of the state.
     private var routersFollowAt: Duration?
-    private var history: [String] = []
+    /// The sentences are made only for a failure.
+    private var history: [(time: Duration, text: @Sendable () -> String)] = []
+    /// How far the wall clock of the leader is wrong. It steps at each launch and at each election.
+    private var clockError = Duration.zero
+    /// No agent leads before this time.
+    var leaderReturns = Duration.zero
+    /// The log's clock has stood still for so long.
+    var timeWithoutAgents = Duration.zero
 
     static let routerDelay = Duration.seconds(1)
     /// How long TCP needs after a cut.
@@ -137,12 +144,42 @@ struct World {
         client.wanted = deployment
     }
 
-    var stamp: Stamp { Stamp(WallTime(millisecondsSinceEpoch: 1_800_000_000_000) + now) }
+    var stamp: Stamp {
+        let time = WallTime(millisecondsSinceEpoch: 1_800_000_000_000) + now
+        return Stamp(
+            time + clockError, time: LogTime(stored: time) + (max(leaderReturns - now, .zero) - timeWithoutAgents))
+    }
     var instant: Instant { .zero + now }
-    /// The last events. The replay of one case prints all.
-    var story: String { history.suffix(chosenCase == nil ? 70 : .max).joined(separator: "\n") }
+    var story: String { story(lines: 70) }
 
-    mutating func note(_ text: String) { history.append("\(Int(now.inSeconds)) s  \(text)") }
+    func story(lines: Int) -> String {
+        history.suffix(lines).map { "\(Int($0.time.inSeconds)) s  \($0.text())" }.joined(separator: "\n")
+    }
+
+    mutating func note(_ text: @autoclosure @escaping @Sendable () -> String) { history.append((now, text)) }
+
+    private mutating func stepClock() { clockError = .seconds((history.count % 3 - 1) * 8 * 3600) }
+
+    mutating func elect() {
+        // No rule reads these rows, so it is enough to write them now.
+        if now > leaderReturns { state.recordWaits(leader.stopwatch.lasting(at: instant), stamp) }
+        state.setClock(stamp)
+        stepClock()
+        leader = Leader(since: now, state.stopwatch(at: instant, stamp.time))
+    }
+
+    /// The leader changes again and again. It stays while an engine serves badly, because the times of failed tests
+    /// are not agreed.
+    mutating func elect(every interval: Duration, times: Int) {
+        guard times > 0 else { return }
+        later(interval) { world in
+            let isTestFailing = world.engines.keys.contains {
+                world.answers($0) && (!world.works($0) || world.has(.slow, $0))
+            }
+            if !isTestFailing { world.elect() }
+            world.elect(every: interval, times: times - 1)
+        }
+    }
 
     mutating func later(_ delay: Duration, _ action: @escaping @Sendable (inout World) -> Void) {
         agenda.insert((now + delay, action), at: agenda.firstIndex { $0.time > now + delay } ?? agenda.endIndex)
@@ -161,7 +198,7 @@ struct World {
     mutating func run(for duration: Duration, afterStep: (World) -> Void = { _ in }) {
         let end = now + duration
         while client.complaint == nil {
-            if isRepaired { decide(afterStep) }
+            if isRepaired, now >= leaderReturns { decide(afterStep) }
             guard now < end else { return }
             now = min(end, nextEvent)
             while let first = agenda.first, first.time <= now { agenda.removeFirst().action(&self) }
@@ -204,7 +241,7 @@ struct World {
                 joined: names.filter { seen.absences[$0] == nil && !state.present.contains($0) },
                 lost: state.present.filter { seen.absences[$0] != nil }, stamp)
             if next == state {
-                let decision = reconciler.reconcile(state, seen, at: stamp.time)
+                let decision = reconciler.reconcile(state, seen, at: stamp)
                 decisionDue = decision.dueIn.map { now + $0 }
                 held = decision.held.map { Array($0.values) } ?? held
                 withheld = decision.withheld
@@ -224,15 +261,20 @@ struct World {
 
     // MARK: - What the agents do
 
-    private mutating func commit(_ next: ReplicatedState) {
+    private mutating func commit(_ decided: ReplicatedState) {
+        var next = decided
+        next.setClock(stamp)
+        if let claim = next.violation(after: state) { client.complain("the state breaks a claim: \(claim)") }
         for event in next.events(since: state) {
             note("\(event.kind) \(event.group?.name ?? ""): \(event.text)")
+            if case .retried = event.content { client.returns += 1 }
+            if case .deployed = event.content { client.returns = 0 }
             if case .undone(_, let good, _, _) = event.content, let restored = state.deployment(ofRevision: good) {
                 client.heardRollback(to: restored, in: self)
             }
         }
         if next.taints.map(\.node) != state.taints.map(\.node) {
-            note("taints: \(next.taints.map { "\($0.node) \($0.cause)" })")
+            note("taints: \(decided.taints.map { "\($0.node) \($0.cause)" })")
         }
         let before = state
         state = next
@@ -270,9 +312,10 @@ struct World {
         let spread = Duration.seconds(("\(instance.id.group)\(instance.generation)".utf8.fnv1a % 7) * 5)
         let away = instance.nodes.compactMap { absences[$0]?.time.upperBound }.max()
         let loadedAt = (away ?? now) + (instance.role.isEngine ? load + spread : .seconds(3))
-        var engine = Engine(launch: Launch(instance.assignment, deployment), loadedAt: loadedAt)
+        var engine = Engine(launch: Launch(instance.assignment, deployment), startedAt: away ?? now, loadedAt: loadedAt)
         if instance.role.isEngine {
             loads += 1
+            stepClock()
             engine.death = fate(of: engine)
             let owner = instance.assignment.storeOwner
             engine.store = owner == instance.name ? instance.id : engines.keys.filter { $0.group == owner }.max()
@@ -374,7 +417,8 @@ struct World {
         }
         client.judge(self, isCausedByCluster: isCausedByCluster)
         if client.isServed != self.client.isServed {
-            note(client.isServed ? "THE CLIENT IS SERVED" : "THE CLIENT GETS NO ANSWER")
+            let isServed = client.isServed
+            note(isServed ? "THE CLIENT IS SERVED" : "THE CLIENT GETS NO ANSWER")
         }
         self.client = client
     }

@@ -28,17 +28,20 @@ struct Client {
     private var needlessHarm = Duration.zero
     private var judgedAt = Duration.zero
     private var couldServe = true
-    private var orderedAt: Duration?
-    private var isOrderBad = false
+    private(set) var orderedAt: Duration?
+    private(set) var isOrderBad = false
     /// The engines that an operator wants restarted.
     private var restarted: [InstanceID] = []
     /// When a defect or missing storage last made engines fail, and when nodes were last missing.
-    private var failedAt: Duration?
+    private(set) var failedAt: Duration?
     private var lackedNodesAt: Duration?
     private var harmfulSince: [InstanceID: Duration] = [:]
     private var untoldSince: Duration?
     /// When an order last waited for consent. It needs its loads after that.
     private var heldAt = Duration.zero
+
+    /// How often the cluster has tried to end a fallback since an operator last changed the deployment.
+    var returns = 0
 
     /// False if the wanted deployment cannot serve at all. The test then states what must happen.
     var isJudging = true
@@ -55,7 +58,7 @@ struct Client {
     }
 
     mutating func heard(_ order: Order, in world: World) {
-        if world.now - lastChange > convergenceTime(in: world) {
+        if world.now - lastChange > Allowed(world).convergence {
             hadFaultSinceOrder = !world.defects.isEmpty
             if world.held.isEmpty { restarted = [] }
         }
@@ -91,26 +94,22 @@ struct Client {
     }
 
     mutating func started(_ engine: World.Engine, in world: World) {
-        guard isOfFallback(engine), !isRecent(failedAt, world), !isRecent(lackedNodesAt, world) else { return }
+        guard isOfFallback(engine), !Allowed(world).follows(failedAt), !Allowed(world).follows(lackedNodesAt) else {
+            return
+        }
+        if world.excuses(.returnsHaveFailed) { return }
         complain("a fallback loads, although the wanted profile has its nodes")
     }
 
     /// A healthy load may end only for an order, for another profile, for a role without nodes, or with its transfer
     /// store.
     mutating func stopped(_ id: InstanceID, in world: World) {
-        let lacksNodes =
-            !world.absences.isEmpty || !drained.isEmpty || !world.unkillable.isEmpty
-            || world.defects.values.contains(.badDie)
         guard let engine = world.engines[id], engine.role.isEngine, engine.death == nil,
-            engine.loadedAt > world.now,
-            engine.deployment == world.state.deployment, world.memfabric != "1.0.8",
-            !lacksNodes, !isRecent(orderedAt, world)
+            engine.loadedAt > world.now, !world.has(.nonsense, id), !world.has(.cutOff, id),
+            engine.deployment == world.state.deployment, !world.excuses(.storeIsShared, .nodesAreMissing),
+            !Allowed(world).follows(orderedAt)
         else { return }
         complain("a healthy load of \(id.group) is ended")
-    }
-
-    private func isRecent(_ time: Duration?, _ world: World) -> Bool {
-        time.map { world.now - $0 < world.load * 100 } ?? false
     }
 
     // MARK: - What a client gets
@@ -155,11 +154,11 @@ struct Client {
         {
             complain("the cluster has interrupted the service, and no order allows that")
         }
-        if needlessHarm > allowedHarm(in: world) {
+        if needlessHarm > Allowed(world).harm {
             complain("healthy nodes suffice, and the client had no answer for \(Int(needlessHarm.inSeconds)) s")
         }
         if world.excuses(.orderLacksConsent) { heldAt = world.now }
-        guard world.now >= max(lastChange, heldAt, world.storageReturns) + convergenceTime(in: world) else {
+        guard world.now >= max(lastChange, heldAt, world.storageReturns) + Allowed(world).convergence else {
             return
         }
         if let lack = lack(of: wanted, in: world) {
@@ -172,19 +171,6 @@ struct Client {
     }
 
     // MARK: - No harm
-
-    /// The repair may need two loads, because one may be under way in vain. The return from a fallback costs one more.
-    /// A bad change costs two, and its rollback one.
-    private func allowedHarm(in world: World) -> Duration {
-        let attempt = world.load * 1.25 + .seconds(120)
-        let hasFallback = wanted?.fallbacks.isEmpty == false
-        var allowed = attempt * (hasFallback ? 3 : 2)
-        if isRecent(orderedAt, world) || isOrderBad { allowed += attempt * (isOrderBad ? 3 : 1) }
-        if failedAt != nil { allowed += Timing().backoffLimit }
-        guard world.excuses(.defectIsHidden) else { return allowed }
-        let search = attempt * (6 * world.defects.count * world.defects.count)
-        return allowed + search + (hasFallback ? (world.now - lastChange) / 10 : .zero)
-    }
 
     private mutating func judge(_ pairs: [(prefill: InstanceID, decode: InstanceID)], _ world: World) {
         for (prefill, decode) in pairs {
@@ -211,7 +197,7 @@ struct Client {
                 }
         }
         harmfulSince = Dictionary(uniqueKeysWithValues: harmful.map { ($0, harmfulSince[$0] ?? world.now) })
-        for (id, since) in harmfulSince where world.now - max(since, lastChange) > .seconds(40) {
+        for (id, since) in harmfulSince where world.now - max(since, lastChange) > Allowed.badWorker {
             complain("\(id.group) harms requests beside a healthy group")
         }
     }
@@ -231,17 +217,12 @@ struct Client {
 
     // MARK: - It converges
 
-    /// A fallback may wait for ten loads, and eight times as long after failed returns. Then each group may load twice.
-    func convergenceTime(in world: World) -> Duration {
-        let waits = wanted?.fallbacks.isEmpty == false ? (failedAt == nil && world.faults < 2 ? 10 : 80) : 0
-        return (world.load + .seconds(60)) * (waits + 12) + .seconds(4000)
-    }
-
     /// What keeps the cluster from being whole.
     private func lack(of wanted: Deployment, in world: World) -> String? {
         let healthy = healthyNodes(in: world)
         guard healthy >= wanted.profile.leastNodes, !world.excuses(.defectIsHidden, .agentIsAway) else { return nil }
         guard isServed else { return "the client has no answer" }
+        if world.excuses(.returnsHaveFailed) { return nil }
         for (id, engine) in world.engines.sorted(by: { $0.key < $1.key }) where engine.role.isEngine {
             guard wanted.runsTheSame(engine.assignment), world.works(id) else {
                 return "\(id.group) does not serve the wanted deployment"
@@ -269,7 +250,7 @@ struct Client {
         let saysServing = roles.contains(.mixed) || roles.isSuperset(of: [.prefill, .decode])
         let isUntrue = saysServing && Set(told.filter(world.works).map(\.group.role)) != roles
         untoldSince = isUntrue && !world.excuses(.agentIsAway) ? untoldSince ?? world.now : nil
-        if let untoldSince, world.now - max(untoldSince, lastChange) > Leader.findingTime * 2 {
+        if let untoldSince, world.now - max(untoldSince, lastChange) > Allowed.falseClaim {
             complain("the leader says that the cluster serves, and no answer is right")
         }
     }

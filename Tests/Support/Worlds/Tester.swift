@@ -39,13 +39,13 @@ struct Tester {
             let answer = answer(to: call, in: world)
             if answer.generator.reply == nil, world.now < until {
                 open.append((call, until))
-            } else if let next = canary.answered(answer, at: now, wall: world.stamp.time) {
+            } else if let next = canary.answered(answer, at: now, wall: world.stamp.wall) {
                 open.append((next, world.now + next.wait))
             }
         }
-        analysis.judge(canary, Timing(), at: now, wall: world.stamp.time)
+        analysis.judge(canary, Timing(), at: now, wall: world.stamp.wall)
         let isChanging = tested.contains { instance in
-            if instance.isEjected || instance.servesSince == world.stamp.time { return true }
+            if instance.isEjected || instance.stageSince == world.stamp.time { return true }
             switch analysis[instance.shard(.master)] {
             case .healthy: return !world.works(instance.id)
             case .busy: return true

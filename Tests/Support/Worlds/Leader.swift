@@ -15,9 +15,7 @@ struct Leader {
     static let findingTime = Duration.seconds(25)
 
     private let since: Duration
-    /// Since when each fact has held, by its name.
-    private var facts: [String: Duration] = [:]
-    private var former: [String: Duration] = [:]
+    private(set) var stopwatch: Stopwatch
     /// Whether the launch gate repeats an examination.
     private(set) var isExamining = false
     /// The real leader looks every two seconds. Here it looks only when a change is possible.
@@ -25,21 +23,24 @@ struct Leader {
     private var machines: [InstanceID: GroupMachine] = [:]
     private(set) var tester = Tester()
 
-    /// A new leader remembers nothing.
-    init(since: Duration = .zero) { self.since = since }
+    /// A new leader remembers only what is agreed.
+    init(since: Duration = .zero, _ stopwatch: Stopwatch = Stopwatch()) {
+        self.since = since
+        self.stopwatch = stopwatch
+    }
 
     mutating func observe(_ world: World) -> Observations {
-        (former, facts, isExamining, nextLook) = (facts, [:], false, nil)
+        isExamining = false
+        nextLook = nil
+        defer { stopwatch.endRound() }
         var seen = Observations(members: world.nodes)
         seen.leadsFor = world.now - since
-        seen.hasSurvivor = world.engines.contains {
-            $0.value.role.isEngine && $0.value.loadedAt < since && world.answers($0.key)
-        }
         for (node, absence) in world.absences {
             let noticedAt = max(absence.time.lowerBound + Self.noticeTime, since)
             guard noticedAt <= world.now else { continue }
             seen.absences[node] = Absence(for: world.now - noticedAt, hostAnswers: absence.kind == .agentDown)
         }
+        seen.timeAbsences(&stopwatch, at: world.instant)
         let views = world.state.running.map { ($0, view(of: $0, world, seen)) }
         tester.test(views, in: world)
         if tester.isInDoubt { look(at: world.now + Tester.interval) }
@@ -50,7 +51,8 @@ struct Leader {
         }
         seen.isIdle = !world.hasRequests
         for left in world.unkillable where seen.absences[left.node] == nil {
-            seen.lingering[left] = age(of: "\(left.shard) \(left.node)", world)
+            let wait = TimedWait(.exit, left.shard.group, left.shard.generation.value, on: left.node)
+            seen.lingering[left] = stopwatch.elapsed(wait, at: world.instant)
         }
         let remains = remains(world, seen).filter { world.state.stuckShard(on: $0.node) == nil }
         for old in world.state.retired where !old.isRunning {
@@ -62,11 +64,6 @@ struct Leader {
             seen.groups[name] = facts(of: name, remains, world)
         }
         return seen
-    }
-
-    private mutating func age(of fact: String, _ world: World) -> Duration {
-        facts[fact] = former[fact] ?? world.now
-        return world.now - (former[fact] ?? world.now)
     }
 
     private mutating func look(at time: Duration) { nextLook = min(nextLook ?? time, time) }
@@ -90,12 +87,13 @@ struct Leader {
 
     private func report(of shard: ShardID, on node: NodeID, _ world: World) -> ShardReport? {
         guard let engine = world.engines[shard.id] else { return nil }
-        var report = ShardReport(shard: shard, state: .loading, processID: 1, since: world.stamp.time)
+        var report = ShardReport(shard: shard, state: .loading, processID: 1, since: world.stamp.wall)
         report.work = Int(world.now.components.seconds)
         let death = engine.death.flatMap { world.now >= $0.time + Self.noticeTime ? $0 : nil }
-        if let death, death.node ?? node == node {
+        if let death, death.node ?? node == node || engine.hasLostPower && world.leaderReturns > death.time {
             report.state = .exited
             report.reason = .exited(engine.hasLostPower ? .unknown : .code(1))
+            report.hasBooted = engine.hasLostPower
         } else if shard.rank == .master, engine.loadedAt <= world.now, engine.loadedAt < engine.death?.time ?? .forever
         {
             report.state = .ready
@@ -113,13 +111,13 @@ struct Leader {
         var (view, facts) = (ranks, InstanceFacts())
         view.health = tester.analysis[instance.shard(.master)]
         var machine = machines[instance.id] ?? GroupMachine(policy: SupervisionPolicy())
-        var judgement = machine.decide(view, at: world.instant)
+        var judgement = machine.decide(view, &stopwatch, at: world.instant)
         if judgement.probesMaster {
             let isRefused = world.absences[instance.nodes[0]]?.kind == .agentDown
             machine.masterProbed(
                 world.answers(instance.id)
                     ? .answers : isRefused ? .refused : .unreachable("timeout"), at: world.instant)
-            judgement = machine.decide(view, at: world.instant)
+            judgement = machine.decide(view, &stopwatch, at: world.instant)
         }
         machines[instance.id] = machine
         if let due = machine.nextDeadline { look(at: due - .zero) }
@@ -128,6 +126,7 @@ struct Leader {
         if let end = judgement.end, facts.verdict.finding == nil {
             facts.verdict = .failed(diagnosed(end, instance, world), at: nil)
         }
+        facts.loadTime = world.engines[instance.id].map { $0.loadedAt - $0.startedAt }
         if instance.role == .router {
             let urls = (world.engines[instance.id]?.workers ?? []).compactMap {
                 world.engines[$0].map { PlannedWorker($0.assignment).url }
@@ -173,11 +172,12 @@ struct Leader {
         if !record.hasCurrent, facts.leftovers.isEmpty,
             !(planned.map(state.occupants) ?? []).contains(where: { $0.name == name })
         {
-            facts.goneFor = age(of: "gone \(name) \(record.generation)", world)
+            facts.goneFor = stopwatch.elapsed(TimedWait(.gone, name, record.generation.value), at: world.instant)
         }
         guard let planned, planned.role.isEngine else { return facts }
         let isExamined = !record.hasCurrent || !state.newcomers(to: planned).isEmpty || state.isSuccessor(planned)
         facts.gate = isExamined ? .examined(examine(planned, world)) : .pending
+        facts.gate.time(planned, revision: state.revision, &stopwatch)
         return facts
     }
 
@@ -186,21 +186,15 @@ struct Leader {
         found.transfer = Version(world.memfabric).map(TransferRule.init)
         for node in group.nodes where world.defects[node] == .badDie {
             found.obstacles.append(GateFinding(.blocks, .dies, node: node, evidence: "a die is bad"))
-            found.blamedFor[node] = age(of: "blamed \(world.state.revision) \(group.name) \(node)", world)
         }
         for node in group.nodes where world.state.deployment?.modelPath == World.missingPath {
             found.obstacles.append(GateFinding(.blocks, .weights, node: node, evidence: "no weights"))
-            if group.nodes == [node] {
-                found.blamedFor[node] = age(of: "blamed \(world.state.revision) \(group.name) \(node)", world)
-            }
         }
         if Set(group.nodes.map { world.defects[$0] == .otherDriver }).count > 1 {
             found.obstacles.append(GateFinding(.blocks, .versions, node: nil, evidence: "the drivers differ"))
         }
-        for node in group.nodes where !found.obstacles.isEmpty {
-            found.blockedFor[node] = age(of: "blocked \(world.state.revision) \(group.name) \(node)", world)
-            isExamining = true
-        }
+        found.foundAt = world.instant
+        if !found.obstacles.isEmpty { isExamining = true }
         return found
     }
 }

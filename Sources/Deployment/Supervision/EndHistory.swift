@@ -1,0 +1,141 @@
+// The one list of the unplanned ends of a group. Every count of failures is a query of it.
+
+public import Base
+import Diagnosis
+
+/// What the rules need to know of one end. It has no text, so the row of a group stays small.
+public struct End: Codable, Hashable, Sendable {
+    public enum Cause: String, Codable, Hashable, Sendable {
+        /// The only cause that counts against the group.
+        case failure
+        case nodeLost, boot
+        /// The group could not work, although no launch of its own has failed.
+        case obstacle
+    }
+
+    /// The best that the group has done since an end.
+    public enum Recovery: String, Codable, Hashable, Sendable { case pending, served, steady }
+
+    public fileprivate(set) var cause: Cause
+    public let revision: UInt64
+    public let time: LogTime
+    /// Whether the generation has ended before it got requests, or before any right answer of its launch.
+    public var isFailedStart = false
+    /// Whether the change on trial may have caused it.
+    public var isOnTrial = false
+    /// Nil if it says nothing about nodes. That is so for routers and stores, because their starts cost no load.
+    public var evidence: NodeEvidence?
+    public var recovery = Recovery.pending
+    /// Whether an operator has changed the deployment since.
+    public var isBeforeChange = false
+    /// It also stands for the failures before it that the list has dropped.
+    public var count = 1
+
+    public init(_ cause: Cause, revision: UInt64, at time: LogTime) {
+        self.cause = cause
+        self.revision = revision
+        self.time = time
+    }
+
+    fileprivate var isOpenFailure: Bool { cause == .failure && recovery != .steady && !isBeforeChange }
+}
+
+/// The recent ends of a group, oldest first.
+public struct EndHistory: Codable, Hashable, Sendable {
+    public static let limit = 16
+    /// How many ends count against nodes.
+    public static let evidenceLimit = 8
+
+    public private(set) var all: [End] = []
+
+    public init() {}
+
+    // MARK: - Queries
+
+    private func count(where isSelected: (End) -> Bool) -> Int { all.reduce(0) { isSelected($1) ? $0 + $1.count : $0 } }
+
+    /// The failures since the group last served steadily.
+    public var failures: Int { count(where: \.isOpenFailure) }
+
+    /// The failed starts since the group last served.
+    public var failedStarts: Int { count { $0.isOpenFailure && $0.isFailedStart && $0.recovery == .pending } }
+
+    /// The `failures` that the change on trial may have caused.
+    public var trialFailures: Int { count { $0.isOpenFailure && $0.isOnTrial } }
+
+    /// How many of the last `failures` in a row were failed tests.
+    public var failedTests: Int { all.filter(\.isOpenFailure).reversed().prefix { $0.evidence?.isTest == true }.count }
+
+    /// Whether the group was down or kept failing when the deployment changed, and has not served steadily since.
+    public var failedBeforeChange: Bool {
+        let wasDown = all.contains { $0.isBeforeChange && $0.recovery == .pending }
+        return wasDown || count { $0.isBeforeChange && $0.cause == .failure } > 1
+    }
+
+    /// The recent `failures` on exactly these nodes.
+    public func failures(on nodes: [NodeID]) -> Int {
+        all.count { $0.isOpenFailure && $0.evidence?.nodes.sorted() == nodes.sorted() }
+    }
+
+    public func hasFailure(ofRevision number: UInt64) -> Bool {
+        all.contains { $0.isOpenFailure && $0.revision == number }
+    }
+
+    /// Whether steady service would change a count.
+    public var isUnsettled: Bool { all.contains { $0.isOpenFailure || $0.isBeforeChange } }
+
+    public var evidence: [NodeEvidence] { all.compactMap(\.evidence).suffix(Self.evidenceLimit) }
+
+    // MARK: - Changes
+
+    public mutating func add(_ end: End) {
+        for index in all.indices where end.time - all[index].time > Limits.failureMemory { all[index].evidence = nil }
+        if end.cause == .failure, !end.isFailedStart { noteService() }
+        all.append(end)
+        guard all.count > Self.limit else { return }
+        // The two newest ends from before a change decide `failedBeforeChange`.
+        let kept =
+            all.indices.filter { all[$0].isBeforeChange }.suffix(2)
+            + all.indices.filter { all[$0].isOpenFailure }.suffix(1)
+        let dropped = all.remove(at: all.indices.first { !kept.contains($0) } ?? 0)
+        if dropped.isOpenFailure, let next = all.firstIndex(where: \.isOpenFailure) { all[next].count += dropped.count }
+    }
+
+    /// A generation has got requests.
+    public mutating func noteService() {
+        for index in all.indices where all[index].recovery == .pending && !all[index].isBeforeChange {
+            all[index].recovery = .served
+        }
+    }
+
+    /// A generation has served steadily. The evidence stays, because a node may crash its engine only now and then.
+    public mutating func settle() {
+        all.removeAll(where: \.isBeforeChange)
+        for index in all.indices { all[index].recovery = .steady }
+    }
+
+    /// An operator has changed the deployment. The ends now show only whether the group was failing.
+    public mutating func noteChange() {
+        all.removeAll { $0.recovery == .steady || ($0.recovery == .served && $0.cause != .failure) }
+        for index in all.indices {
+            all[index].isBeforeChange = true
+            all[index].evidence = nil
+        }
+    }
+
+    /// Forgets the ends since the last change.
+    public mutating func forgive() { all.removeAll { !$0.isBeforeChange } }
+
+    /// An engine has served steadily on these nodes. So they have not caused the failures that name no node.
+    public mutating func ruleOut(_ nodes: [NodeID]) {
+        for index in all.indices { all[index].evidence?.possibleNodes?.removeAll(where: nodes.contains) }
+    }
+
+    /// Gives the newest end another cause, if it is the failure `old`.
+    public mutating func correct(_ old: EndCause, to new: EndCause) {
+        guard var last = all.last, last.isOpenFailure, last.evidence == last.evidence?.with(old) else { return }
+        last.cause = new.isFailure ? .failure : .nodeLost
+        last.evidence = new.isFailure ? last.evidence?.with(new) : nil
+        all[all.count - 1] = last
+    }
+}

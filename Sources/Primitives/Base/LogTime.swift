@@ -1,0 +1,25 @@
+// The clock of the agreed log. It begins at the wall time of the first leader. From then on, each leader continues it
+// with its monotonic clock. So it never steps, and it stands still while no agent runs.
+
+/// A point on the clock of the log. Only the difference between two points has a meaning.
+public struct LogTime: Hashable, Comparable, Sendable {
+    /// Its form in the state. 2.1.0 has written wall times into the same fields.
+    public let stored: WallTime
+
+    public init(stored: WallTime) { self.stored = stored }
+
+    public static func < (left: LogTime, right: LogTime) -> Bool { left.stored < right.stored }
+
+    public static func + (time: LogTime, duration: Duration) -> LogTime { LogTime(stored: time.stored + duration) }
+
+    public static func - (later: LogTime, earlier: LogTime) -> Duration { later.stored - earlier.stored }
+}
+
+extension LogTime: JSONScalar {
+    public var scalar: String { stored.scalar }
+
+    public init?(scalar: String) {
+        guard let stored = WallTime(scalar: scalar) else { return nil }
+        self.stored = stored
+    }
+}

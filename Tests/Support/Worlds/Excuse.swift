@@ -1,0 +1,102 @@
+// All that the judge accepts although it falls short of a promise. Add a case only if no program could do better.
+
+import Base
+import ClusterState
+import Planning
+import Supervision
+
+enum Excuse {
+    /// A decision cannot know of a fault that no probe or test has shown yet.
+    case faultIsTooNew
+    /// An operator has accepted the interruption.
+    case interruptionIsAccepted
+    /// The return from a fallback needs the nodes and the routers of that fallback.
+    case fallbackEnds
+    /// An order waits for the consent to an interruption, or for a node that does not exist.
+    case orderLacksConsent
+    /// A fault has hit a change before it was good. Nobody can tell that from a bad change, so the order may be taken
+    /// back.
+    case faultHitChange
+    /// A defect shows only by failures. Each attempt to find it costs a load, also after each return from a fallback.
+    case defectIsHidden
+    /// Without its agent, a node tests nothing, and its router learns nothing.
+    case agentIsAway
+    /// An operator may want a revision that is slower. So the speeds of two revisions say nothing about a node.
+    case changeMayBeSlower
+    /// Three returns from the fallback have failed. Nothing shows that a hidden defect was mended since. An order may
+    /// allow one more return, which has its wait too.
+    case returnsHaveFailed
+    /// A healthy load ends with its transfer store.
+    case storeIsShared
+    /// A healthy load may give its nodes to a role that has none.
+    case nodesAreMissing
+
+    func applies(in world: World) -> Bool {
+        switch self {
+        case .faultIsTooNew:
+            func isNew(_ time: Duration?, _ delay: Duration) -> Bool {
+                time.map { (.zero...delay + World.routerDelay).contains(world.now - $0) } ?? false
+            }
+            return world.engines.values.contains {
+                isNew($0.death?.time, Leader.noticeTime) || isNew($0.hang?.lowerBound, Leader.findingTime)
+            } || world.absences.values.contains { isNew($0.time.lowerBound, Leader.noticeTime * 2) }
+        case .interruptionIsAccepted: return world.client.acceptsInterruption
+        case .fallbackEnds: return world.engines.values.contains(where: world.client.isOfFallback)
+        case .orderLacksConsent:
+            let lacksNodes = world.held.contains { if case .unplaced = $0 { true } else { $0 == .spare } }
+            return lacksNodes
+                || world.held.contains(.interruption) && world.client.hasRefusedInterruption
+        case .faultHitChange: return world.client.hadFaultSinceOrder
+        case .defectIsHidden: return !world.defects.isEmpty
+        case .changeMayBeSlower: return Set(world.state.running.map(\.revision)).count > 1
+        case .returnsHaveFailed:
+            return world.client.returns >= 3
+                && (world.state.fallback.stays || Allowed(world).follows(world.client.orderedAt))
+        case .storeIsShared: return world.memfabric == "1.0.8"
+        case .nodesAreMissing:
+            return !world.absences.isEmpty || !world.client.drained.isEmpty || !world.unkillable.isEmpty
+                || world.defects.values.contains(.badDie)
+        case .agentIsAway: return world.absences.values.contains { $0.kind == .agentDown }
+        }
+    }
+}
+
+extension World {
+    func excuses(_ excuses: Excuse...) -> Bool { excuses.contains { $0.applies(in: self) } }
+}
+
+/// All times that the judge allows. None grows with the time that has passed.
+struct Allowed {
+    /// A router has a bad engine beside a good one.
+    static let badWorker = Duration.seconds(40)
+    /// The leader says "serving", and no answer is right.
+    static let falseClaim = Leader.findingTime * 2
+
+    private let world: World
+    private var client: Client { world.client }
+    private var hasFallback: Bool { client.wanted?.fallbacks.isEmpty == false }
+
+    init(_ world: World) { self.world = world }
+
+    /// The time without answers since the last fault or order, while enough nodes are healthy.
+    var harm: Duration {
+        // A repair may need two loads, because one may be under way in vain. The return from a fallback costs one more.
+        var attempts = hasFallback ? 3 : 2
+        // A bad change costs two, and its rollback one.
+        attempts += client.isOrderBad ? 3 : follows(client.orderedAt) ? 1 : 0
+        // Six attempts find one hidden defect, and two defects hide each other. Each of three returns searches again.
+        attempts += 6 * world.defects.count * world.defects.count * (hasFallback ? 4 : 1)
+        let attempt = world.load * 1.25 + .seconds(120)
+        return attempt * attempts + (client.failedAt == nil ? .zero : Timing().backoffLimit)
+    }
+
+    /// The time until the cluster is whole. Each group may load twice, and a node that flaps is held for an hour.
+    /// A fallback may serve for an hour, and for four after failed returns.
+    var convergence: Duration {
+        let hours = hasFallback ? (client.returns > 0 ? 4 : 1) : 0
+        return (world.load + .seconds(60)) * 12 + .seconds(4000 + 3600 * hours)
+    }
+
+    /// Whether what happens now may still follow from a fault or an order at this time.
+    func follows(_ time: Duration?) -> Bool { time.map { world.now - $0 < convergence } ?? false }
+}

@@ -1,0 +1,116 @@
+// Every wait ends, whoever leads and whatever the wall clocks say. In the world, they step at each launch and election.
+
+import Base
+import CBOR
+import Planning
+import Profiles
+import Supervision
+import Testing
+
+@testable import ClusterState
+@testable import Worlds
+
+@Suite struct DeadlineTests {
+    private static let node = NodeID("n4")
+    private let withSpare = Layout(shape: "1P1D", nodes: 5, memfabric: "1.1.3")
+    private let withFallback = Layout(shape: "1P1D", nodes: 4, memfabric: "1.1.3", hasFallback: true)
+
+    @Test(arguments: [
+        Fault.lose(node, for: .forever), .storageAway(for: .seconds(900)), .defect(node, .badDie),
+        .defect(node, .otherDriver), .defect(node, .hungDriver), .unplug(node, for: .seconds(40)),
+    ])
+    func `an election neither restarts nor ends a wait`(fault: Fault) throws {
+        var calm = try withSpare.world()
+        calm.inject(fault)
+        var stormy = calm
+        stormy.elect(every: .seconds(15), times: 200)
+        calm.run(for: .seconds(3600))
+        stormy.run(for: .seconds(3600))
+        #expect(stormy.client.harm <= calm.client.harm + .seconds(30) && stormy.loads == calm.loads, "\(stormy.story)")
+    }
+
+    @Test func `a lost node costs two minutes and one load, however long that load is`() throws {
+        var world = try withSpare.world(load: .seconds(2400))
+        let loads = world.loads
+        world.inject(.lose(Self.node, for: .forever))
+        world.run(for: .seconds(135))
+        #expect(world.loads == loads + 1, "\(world.story)")
+    }
+
+    @Test func `power cuts roll back no change`() throws {
+        var world = try withSpare.world()
+        world.client.acceptsInterruption = true
+        world.give(try #require(Change.weights.order(in: world, Strategy())))
+        for _ in 1...3 {
+            world.run(for: .seconds(400))
+            world.inject(.powerCut)
+        }
+        world.run(for: .seconds(400))
+        #expect(world.state.revision == 2 && world.state.groups.allSatisfy { $0.failures == 0 }, "\(world.story)")
+    }
+
+    @Test func `a trial ends although an agent is away`() throws {
+        var world = try withSpare.world()
+        world.client.acceptsInterruption = true
+        world.give(try #require(Change.lastRole.order(in: world, Strategy())))
+        world.run(for: .seconds(540))
+        try #require(world.state.hasTrial && world.client.isServed)
+        let decode = try #require(world.state.current(of: Role.decode.group(0)))
+        world.inject(.stopAgent(decode.nodes[1], for: .forever))
+        world.run(for: .seconds(900))
+        #expect(!world.state.hasTrial && world.state.revision == 2, "\(world.story)")
+    }
+
+    @Test(arguments: [true, false]) func `an ejection ends with the first test after its deadline`(passes: Bool) throws
+    {
+        let world = try Layout(shape: "4P1D", nodes: 6).world()
+        var state = world.state
+        let id = state.record(of: Role.prefill.group(2)).id
+        let finding = CanaryFinding(route: [id.group], .timeout, .alone, since: world.stamp.wall)
+        state.eject(id, finding, world.stamp)
+        var leader = world.leader
+        var seen = leader.observe(world)
+        seen.instances[id]?.verdict =
+            passes ? .serving(steadyFor: .zero, tests: .healthy(for: .zero)) : .failing(finding)
+        func instance(afterSeconds seconds: Int) -> Instance? {
+            var reconciler = Reconciler()
+            let stamp = Stamp(world.stamp.wall, time: world.stamp.time + .seconds(seconds))
+            return (reconciler.reconcile(state, seen, at: stamp).next ?? state).instance(id)
+        }
+        #expect(instance(afterSeconds: 600)?.isEjected == true)
+        #expect(instance(afterSeconds: 700)?.isEjected == false && instance(afterSeconds: 700)?.isRunning == passes)
+    }
+
+    @Test func `the fallback stays after three failed returns, until the nodes change`() throws {
+        var world = try withFallback.world()
+        var returns: Int { world.state.revisions.count { if case .retry = $0.author { true } else { false } } }
+        world.inject(.defect(Self.node, .crashes(after: .seconds(40))))
+        world.run(for: .seconds(7 * 86_400))
+        #expect(returns == 3 && world.state.fallback.stays && world.client.isServed, "\(world.story)")
+        world.inject(.stopAgent(Self.node, for: .seconds(120)))
+        world.run(for: .seconds(600))
+        #expect(world.state.fallback.stays)
+        world.mend(Self.node)
+        world.inject(.lose(Self.node, for: .seconds(200)))
+        world.run(for: .seconds(5 * 3600))
+        #expect(!world.state.isFallback && world.client.isServed, "\(world.story)")
+    }
+
+    @Test func `a fallback gets a short drain only while it keeps new requests waiting`() throws {
+        var world = try withFallback.world()
+        world.inject(.lose(Self.node, for: .seconds(1000)))
+        var blocks: Set<[Bool]> = []
+        world.run(for: .seconds(3 * 3600)) { step in
+            for old in step.state.instances where old.role == .mixed && old.mayHaveProcesses {
+                blocks.insert([old.isRetired, step.state.isFallbackThatBlocksService(old)])
+            }
+        }
+        #expect(blocks == [[false, false], [true, true]])
+    }
+
+    @Test func `the list of ends counts more failures than it keeps`() {
+        var ends = EndHistory()
+        for number in 1...100 { ends.add(End(number % 2 == 0 ? .failure : .boot, revision: 1, at: Fixture.stamp.time)) }
+        #expect(ends.failures == 50 && ends.all.count == EndHistory.limit)
+    }
+}
