@@ -33,7 +33,8 @@ extension ClusterSimulation {
         }
         for shard in hosts[index].ended {
             let time = hosts[index].crashTimes.removeValue(forKey: shard)
-            give(.shard(shard, .exited(.unknown, at: time, logTail: [])), to: index)
+            let status = hosts[index].exitStatuses[shard] ?? .unknown
+            give(.shard(shard, .exited(status, at: time, logTail: [])), to: index)
         }
         give(.tick, to: index)
         for pair in network.pairs(of: index) { scheduleDial(pair) }
@@ -68,10 +69,11 @@ extension ClusterSimulation {
     static let stableView = Duration.seconds(5)
     /// Longer than `stableView`, as in the default settings.
     static let probeLimit = Duration.seconds(8)
-    /// How long a load may show no progress.
-    static let loadLimit = Duration.seconds(21)
-    /// No engine takes longer to load.
-    static let longestLoad = Duration.seconds(3)
+    /// How late an agent may see the end of a load: a probe that began before it, the pause, and the next probe.
+    static let probeDelay = probeLimit * 2 + .seconds(1)
+    /// No router or store takes longer to start. By default, no engine does.
+    static let shortLoad = Duration.seconds(3)
+    static let shortLoads = Duration.milliseconds(200)...shortLoad
     /// No engine that does not hang takes longer to stop.
     static let longestStop = Duration.milliseconds(1500)
     static let returnHold = Duration.seconds(6)
@@ -147,6 +149,7 @@ extension ClusterSimulation {
             hosts[index].engines[shard] = nil
             hosts[index].ended.append(shard)
             hosts[index].crashTimes[shard] = EndTime(wall(of: index))
+            invariants[Invariants.Launch(shard)].crashedHosts.insert(nodes[index].node)
             engineFailed(shard)
         }
     }

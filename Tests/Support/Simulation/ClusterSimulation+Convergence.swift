@@ -20,8 +20,9 @@ extension ClusterSimulation {
         let viewTime = Duration.seconds(Self.oldestViewSeconds)
         advance(to: now + viewTime)
         let isSettled = { (cluster: ClusterSimulation) in
+            guard cluster.newestMachine?.state.pause == nil else { return false }
             // A cut may last beyond the period of the faults, and the cluster may seem well for a moment.
-            !cluster.network.pairs.contains { cluster.network[$0].isCut }
+            return !cluster.network.pairs.contains { cluster.network[$0].isCut }
                 && cluster.hasConverged || cluster.restsAsOrdered
         }
         // A node that has flapped gets a rank only after its hold.
@@ -49,7 +50,7 @@ extension ClusterSimulation {
         }
         let timing = configuration.deployment.policy.timing
         return losses.max().map {
-            timing.returnHold(afterLosses: $0) + configuration.convergenceLimit
+            Limits(timing).returnedNode(losses: $0) + configuration.convergenceLimit
         } ?? .zero
     }
 

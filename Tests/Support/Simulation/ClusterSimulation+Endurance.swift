@@ -5,6 +5,7 @@
 import Base
 import ClusterState
 import Node
+import Supervision
 
 extension SimulationConfiguration {
     /// Prepares the configuration for a long simulation. Every third agent never ends, and small logs cause many
@@ -110,7 +111,7 @@ extension ClusterSimulation {
             "consensus.log.entries":
                 configuration.tailEntriesLimit + Int(configuration.logLimit) + 64,
         ]
-        for (table, limit) in tables {
+        for (table, limit) in tables.merging(["groups[].ends.all": EndHistory.limit], uniquingKeysWith: max) {
             for state in ["agreed.state", "agreed.replica.state"] {
                 bounds["\(state).\(table)"] = limit
             }

@@ -6,19 +6,21 @@ import ClusterState
 import Consensus
 import Node
 import Planning
+import Profiles
 import Supervision
 
 extension ClusterSimulation {
     mutating func launch(_ shard: ShardID, _ spec: LaunchSpec?, on index: Int) {
-        let loads =
-            configuration.neverLoads?(shard) == true
-            ? .seconds(86_400) : generator.duration(in: .milliseconds(200)...Self.longestLoad)
+        let range = shard.group.role?.isEngine == true ? configuration.loads : Self.shortLoads
+        let loads = configuration.neverLoads?(shard) == true ? .seconds(86_400) : generator.duration(in: range)
         let delay = generator.duration(in: .milliseconds(1)...(.milliseconds(50)))
         count("launches")
         note("\(nodes[index].node) launches \(shard)")
         let node = nodes[index].node
         invariants.launched(shard, spec, on: node, beside: hosts[index].oldestShard(of: shard.group))
-        invariants[Invariants.Launch(shard)].starts.append(now)
+        let launch = Invariants.Launch(shard)
+        invariants[launch].starts.append(now)
+        invariants[launch].loadedAt = max(invariants[launch].loadedAt, now + loads)
         invariants.acts(node, on: shard, isLaunch: true, disk: hosts[index].disk)
         let group = machines[index]?.state.instance(shard.id)?.assignment
         nextProcessID += 1
@@ -45,6 +47,7 @@ extension ClusterSimulation {
         guard let engine = hosts[index].engines[shard], !engine.isWedged || status == .signal(9) else { return }
         hosts[index].engines[shard] = nil
         note("\(nodes[index].node): \(shard) ends, \(status)")
+        hosts[index].exitStatuses[shard] = status
         reportEnd(index, shard, .exited(status, at: EndTime(wall(of: index)), logTail: ["last words of \(shard)"]))
         engineFailed(shard)
     }
@@ -88,6 +91,7 @@ extension ClusterSimulation {
         guard let engine = hosts[index].engines[shard] else { return }
         invariants.stopped(shard, on: nodes[index].node)
         hosts[index].engines[shard] = nil
+        hosts[index].exitStatuses[shard] = .signal(15)
         reportEnd(index, shard, .stopped(.signal(15), at: EndTime(wall(of: index))))
         if configuration.plantedBug == .stopIsNoStop { hosts[index].engines[shard] = engine }
         engineFailed(shard)

@@ -23,6 +23,10 @@ extension ClusterSimulation {
         disturbanceChanged()
     }
 
+    private mutating func restartLeader() {
+        if let leader = newestMachine?.consensus.leader.flatMap({ indexOfNode[$0] }) { restartAgent(leader) }
+    }
+
     /// Makes the fault happen, and schedules its repair if it needs one.
     private mutating func cause(_ fault: Fault, _ index: Int) {
         var generator = fault.generator
@@ -44,6 +48,7 @@ extension ClusterSimulation {
         case .writeCrash: hosts[index].crashesAtWrite = true
         case .leaderStorm: leaderStormEnd = now + fault.lasts
         case .voteStorm: voteStormEnd = now + fault.lasts
+        case .election: restartLeader()
         case .pause: pause(index, for: fault.lasts)
         case .otherVersion:
             upgrade(index, isOther: true)
@@ -51,6 +56,7 @@ extension ClusterSimulation {
         case .clockJump:
             let jump = generator.duration(in: .seconds(-86_400)...(.seconds(86_400)))
             hosts[index].clockOffset = generator.chance(0.5) ? jump : jump / 10_000
+            if hosts[index].engines.values.contains(where: { $0.loadedAt > now }) { count("clock jumps during loads") }
 
         case .partition:
             partition(fault.nodes)
@@ -77,6 +83,10 @@ extension ClusterSimulation {
             if let (index, shard) = engine(chosenBy: fault) { wedge(index, shard) }
 
         case .operatorStop, .operatorRestart, .logRequest: operate(fault, index)
+        case .operatorPause:
+            askAnyMember(.propose(.pause(for: nil)))
+            order(.resume, after: fault.lasts)
+        case .timedPause: askAnyMember(.propose(.pause(for: fault.lasts)))
         case .abandonedRequest: askBeforeCrash(fault, index)
         case .newFile: rollOut(fault)
         case .rapidChange:
@@ -267,9 +277,12 @@ extension ClusterSimulation {
         }
         faultsOn = false
         let cordoned = Set(configuration.faults.filter(\.kind.isMaintenance).flatMap(\.nodes))
+        // A pause with a time must end by itself.
+        let mustResume = configuration.faults.contains { $0.kind == .operatorPause }
         // Operators undo their stops and cordons. They try several times, because there may be no leader at first.
         for delay in [3, 9, 27] {
             order(.start(nil), after: .seconds(delay))
+            if mustResume { order(.resume, after: .seconds(delay)) }
             for index in nodes.indices where cordoned.contains(index) {
                 order(.uncordon(nodes[index].node), after: .seconds(delay))
             }

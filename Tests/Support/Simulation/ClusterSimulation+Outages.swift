@@ -46,12 +46,14 @@ extension ClusterSimulation {
     /// The longest time from the loss of a node until the cluster serves: the sum of the limits on the way.
     private func outageLimit(of deployment: Deployment) -> Duration {
         let timing = deployment.policy.timing
-        let noticing = Self.streamTimeout + timing.stableView + Self.probeLimit
+        let load = configuration.loads.upperBound
+        let patience = max(timing.stableView, min((load + Self.probeDelay) / 4, timing.patienceLimit))
+        let noticing = Self.streamTimeout + patience + Self.probeLimit
         // Rank 0 stops before the other ranks.
         let stopping = (Self.longestStop + timing.stopGrace) * 2
         let waiting = max(timing.backoffLimit, deployment.profile.decodeHeartbeatTimeout)
         // A store in its own process, the engines and the router start in turn. Only the engines load a model.
-        return noticing + stopping + waiting + (Self.longestLoad + Self.probeLimit) * 3
+        return noticing + stopping + waiting + load + Self.shortLoad * 2 + Self.probeLimit * 3
     }
 
     /// Only a test request can tell that a lone restart was in vain. Two of them come before the joint restart.
@@ -100,7 +102,9 @@ extension ClusterSimulation {
                 "\(left) nodes suffice, and the cluster does not serve \(limit) after the loss of "
                     + "\(node): \(missing)")
         }
-        checkLoads(since: before, afterLossOf: node)
+        // With a spare, another node is tried before the joint restart.
+        let triesSpare = fabric.breaksLoneRestarts && left > wanted.profile.nodeCount
+        checkLoads(since: before, afterLossOf: node, limit: repairLoads + (triesSpare ? 1 : 0))
         guard let state = newestMachine?.state, let profile = state.deployment?.profile else {
             return
         }
@@ -112,8 +116,8 @@ extension ClusterSimulation {
         }
     }
 
-    /// A group loads once at most. A group that did not run on the lost node loads only if MemFabric requires it.
-    private mutating func checkLoads(since before: ReplicatedState, afterLossOf node: NodeID) {
+    /// A group loads `limit` times at most. One that did not run on the lost node loads only if MemFabric requires it.
+    private mutating func checkLoads(since before: ReplicatedState, afterLossOf node: NodeID, limit: Int) {
         guard let state = newestMachine?.state else { return }
 
         let engines = state.instances.filter {
@@ -124,7 +128,7 @@ extension ClusterSimulation {
             let loads =
                 state.record(of: new.name).lastGeneration.value
                 - before.record(of: new.name).lastGeneration.value
-            if loads > repairLoads {
+            if loads > limit {
                 invariants.broken("\(new.name) loads \(loads) times after the loss of \(node)")
             }
             guard let old = before.current(of: new.name), !old.has(node), let reason = invariants.endReason(of: old)
@@ -141,6 +145,10 @@ extension ClusterSimulation {
             }
             // Invariants+Ends.swift checks these ends: a transfer has really failed, or another role needs the nodes.
             if case .canaryFailed = reason { continue }
+            // Such a transfer also rolls back a change that is on trial.
+            if fabric.breaksLoneRestarts, reason == .deploymentChanged, case .undo = state.wantedRevision?.author {
+                continue
+            }
             let yields =
                 reason == .planChanged
                 && engines.contains { $0.role != new.role && $0.nodes.contains(where: old.has) }

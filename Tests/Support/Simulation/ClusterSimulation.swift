@@ -78,7 +78,7 @@ public struct ClusterSimulation {
         machines = Array(repeating: nil, count: count)
         armed = Array(repeating: nil, count: count)
         network = SimulatedNetwork(nodeCount: count)
-        invariants = Invariants(nodes: nodes.map(\.node), fabric: SimulatedFabric(configuration))
+        invariants = Invariants(nodes: nodes.map(\.node), configuration)
     }
 
     /// Runs until the end or until an invariant is broken.
@@ -105,7 +105,7 @@ public struct ClusterSimulation {
     var result: SimulationResult {
         SimulationResult(
             violation: invariants.violation, simulated: now - .zero, steps: steps,
-            transcript: transcript, counters: counters, coverage: coverage)
+            transcript: transcript, counters: counters.merging(invariants.counters) { $0 + $1 }, coverage: coverage)
     }
 
     /// Starts all agents without scheduling faults.

@@ -40,15 +40,18 @@ public struct Fault: Hashable, Sendable {
         case cordon = "nodes cordoned"
         case drain = "nodes drained"
         case forcedDrain = "nodes drained by force"
+        case operatorPause = "operator pauses"
+        case timedPause = "operator pauses for a time"
+        case election = "leaders restart"
 
         /// Whether the fault is an operator's maintenance of a node. It is drawn separately from the mix, because it
         /// needs spares, and too much maintenance would hide the effects of other faults.
         var isMaintenance: Bool { self == .cordon || self == .drain || self == .forcedDrain }
 
         /// The kinds from which a mix is drawn. Disorder is drawn separately too, because it does not hide other
-        /// faults.
+        /// faults. Scenario+Times.swift draws the other three.
         static let mixed = allCases.filter {
-            !$0.isMaintenance && $0 != .disorder
+            !$0.isMaintenance && ![.disorder, .operatorPause, .timedPause, .election].contains($0)
         }
 
         /// Whether the fault ends the agent of its node. False for a power cut and for storms, because they have no
@@ -62,7 +65,7 @@ public struct Fault: Hashable, Sendable {
                 .oneWayCut, .lossySpell,
                 .disorder, .slowSender, .pause, .clockJump, .slowDisk, .engineKill, .engineWedge,
                 .operatorStop, .operatorRestart, .logRequest, .nodeLeaves, .nodeJoins, .voterMoves,
-                .cordon, .drain, .forcedDrain:
+                .cordon, .drain, .forcedDrain, .operatorPause, .timedPause, .election:
                 false
             }
         }
@@ -77,7 +80,8 @@ public struct Fault: Hashable, Sendable {
                 .voterMoves:
                 2
             case .powerCut, .otherVersion, .newFile, .clockJump, .leaderStorm, .voteStorm,
-                .disorder, .abandonedRequest, .rapidChange, .cordon, .drain, .forcedDrain:
+                .disorder, .abandonedRequest, .rapidChange, .cordon, .drain, .forcedDrain,
+                .operatorPause, .timedPause, .election:
                 1
             }
         }

@@ -86,7 +86,7 @@ struct FaultMix: Sendable {
         let nodes: [Int] =
             switch kind {
             case .powerCut, .lossySpell, .disorder, .engineKill, .engineWedge, .newFile,
-                .leaderStorm, .voteStorm, .nodeJoins, .rapidChange:
+                .leaderStorm, .voteStorm, .nodeJoins, .rapidChange, .operatorPause, .timedPause, .election:
                 []
             case .partition: (0..<nodeCount).filter { _ in generator.chance(0.4) }
             case .oneWayCut: [index] + others.filter { _ in generator.chance(0.5) }
@@ -111,7 +111,7 @@ extension SeededGenerator {
         return choice
     }
 
-    fileprivate mutating func milliseconds(in range: ClosedRange<Int64>) -> Duration {
+    mutating func milliseconds(in range: ClosedRange<Int64>) -> Duration {
         .milliseconds(Int64.random(in: range, using: &self))
     }
 }

@@ -54,8 +54,7 @@ extension Invariants {
             let index = reason.place.flatMap { indexOfNode[$0.node] } ?? 0
             // If loading takes too long, the cause may be a node that is absent at that moment.
             return history.hasFailed || wasDelayedInLoad(instance, at: now)
-                || disturbances.lasted(
-                    ClusterSimulation.stableView - .seconds(2), of: index, within: Self.lateAgreement, at: now)
+                || disturbances.lasted(stableView - .seconds(2), of: index, within: Self.lateAgreement, at: now)
         case .stopped, .restarted, .forcedOut, .revoked:
             return everythingTouched || touched.contains(instance.name)
                 || maintenance.excuses(instance)
@@ -149,7 +148,7 @@ extension Invariants {
     /// Whether the leader must have probed this generation by now: all ranks have been up, and rank 0 has been
     /// reachable from the leader, for long enough.
     private func serves(_ instance: Instance, hosts: [SimulatedHost], at now: Instant) -> Bool {
-        let long = ClusterSimulation.stableView + ClusterSimulation.probeLimit
+        let long = stableView + ClusterSimulation.probeLimit
         let ranks = instance.assignment.ranks.compactMap { indexOfNode[$0.node] }
         guard let master = ranks.first, unreachable.isSteady(master, for: long, at: now),
             let leader = leaders[newestTerm].flatMap({ indexOfNode[$0] }),
@@ -161,11 +160,8 @@ extension Invariants {
         }
     }
 
-    /// The simulated load limit is short. A load that is delayed for longer than this may exceed it. A probe that began
-    /// before the end of the load, the pause and the next probe pass until the agent knows of that end.
-    private static let loadSlack =
-        ClusterSimulation.loadLimit - ClusterSimulation.probeLimit * 2 - .seconds(1)
-        - ClusterSimulation.longestLoad
+    /// The simulated load limit is short. A load that is delayed for longer than this may exceed it.
+    static let loadSlack = Duration.seconds(1)
 
     /// Whether a rank started late, for example because its devices were not free.
     private func hasLateRank(_ instance: Instance) -> Bool {
@@ -179,7 +175,7 @@ extension Invariants {
         guard instance.servesSince == nil else { return false }
         if hasLateRank(instance) { return true }
         return instance.assignment.ranks.compactMap { indexOfNode[$0.node] }.contains {
-            disturbances.lasted(Self.loadSlack, of: $0, within: ClusterSimulation.loadLimit, at: now)
+            disturbances.lasted(Self.loadSlack, of: $0, within: configuration.loadLimit, at: now)
         }
     }
 }

@@ -31,6 +31,10 @@ struct Invariants {
     /// Whether an operator has given an order that may interrupt the service, or one that must not.
     var isInterruptionAccepted = false
     var isInterruptionRefused = false
+    /// How often the checks have met their cases.
+    var counters: [String: Int] = [:]
+    /// The configuration at the start.
+    let configuration: SimulationConfiguration
     let fabric: SimulatedFabric
     let indexOfNode: [NodeID: Int]
 
@@ -54,7 +58,7 @@ struct Invariants {
     private(set) var histories: [Launch: History] = [:]
     private var revision: UInt64 = 0
     private(set) var rosters = RosterWatch()
-    /// The deployments that have served with all their roles.
+    /// The deployments that have served with all their roles, and passed a test.
     private var servedDeployments: [Deployment] = []
     /// The deployments that operators have applied.
     var orderedDeployments: [Deployment] = []
@@ -90,6 +94,10 @@ struct Invariants {
         var endedAt: LogIndex?
         /// When its ranks have started, in that order.
         var starts: [Instant] = []
+        /// When the last of them has loaded.
+        var loadedAt = Instant.zero
+        /// The nodes whose hosts went down while they ran one of its ranks.
+        var crashedHosts: Set<NodeID> = []
         /// The nodes of the previous launch that were alive for the leader when it proposed this one.
         var waitedFor: Set<NodeID> = []
         /// The nodes that were examined for it, and had free dies and the weights.
@@ -120,8 +128,11 @@ struct Invariants {
         var isFulfilled = false
     }
 
-    init(nodes: [NodeID], fabric: SimulatedFabric) {
-        self.fabric = fabric
+    var stableView: Duration { min(configuration.deployment.policy.timing.stableView, ClusterSimulation.stableView) }
+
+    init(nodes: [NodeID], _ configuration: SimulationConfiguration) {
+        self.configuration = configuration
+        fabric = SimulatedFabric(configuration)
         indexOfNode = Dictionary(uniqueKeysWithValues: nodes.enumerated().map { ($0.element, $0.offset) })
         checked = Array(repeating: nil, count: nodes.count)
         disturbances = Disturbances(nodeCount: nodes.count)
@@ -133,7 +144,8 @@ struct Invariants {
 
     /// Starts again for a new cluster. Disturbances of nodes and the network continue.
     mutating func startOver() {
-        var new = Invariants(nodes: indexOfNode.sorted { $0.value < $1.value }.map(\.key), fabric: fabric)
+        var new = Invariants(nodes: indexOfNode.sorted { $0.value < $1.value }.map(\.key), configuration)
+        new.counters = counters
         new.disturbances = disturbances
         new.unreachable = unreachable
         new.asleep = asleep
@@ -171,7 +183,11 @@ struct Invariants {
         if applied > highestAgreed {
             // A leader has one transaction under way at a time, so these two states are mostly neighbours.
             if machine.version == newestVersion + 1 {
+                broken(machine.state.violation(after: newestState))
                 checkStep(from: newestState, to: machine.state)
+                checkPause(from: newestState, to: machine.state)
+                checkMeasuredLoads(from: newestState, to: machine.state)
+                checkBoots(from: newestState, to: machine.state)
                 broken(maintenance.violation(from: newestState, to: machine.state))
                 broken(rosters.violation(from: newestState, to: machine.state))
             }
@@ -187,10 +203,14 @@ struct Invariants {
     }
 
     private mutating func noteService(_ state: ReplicatedState) {
+        let hasTests = state.deployment?.policy.timing.canaryInterval != nil
+        let answering = state.instances.lazy.filter {
+            $0.takesTraffic && ($0.hasPassed || !hasTests || !$0.role.isEngine)
+        }
         guard let deployment = state.deployment, !hasServed(deployment),
             state.running.allSatisfy({ $0.revision == state.revision && !$0.isPending }),
             deployment.profile.counts.allSatisfy({ count in
-                count.groups == 0 || state.instances.contains { $0.takesTraffic && $0.role == count.role }
+                count.groups == 0 || answering.contains { $0.role == count.role }
             })
         else { return }
         servedDeployments.append(deployment)
@@ -249,6 +269,8 @@ struct Invariants {
         revision = state.revision
         if case .undo(_, let failed, _) = state.revisions.last?.author {
             orderedDeployments.append(deployment)
+            // A trial may outlast the convergence, at which its order is forgotten.
+            isApplyOrdered = true
             let record = state.record(of: failed.group)
             // The launch gate may block a generation that was never launched.
             if record.lastFailure == nil, failed.generation != record.nextGeneration {
@@ -264,7 +286,8 @@ struct Invariants {
             let usable = members(of: state).count {
                 !closed.contains($0) && !disturbances.lasted(.zero, of: $0, within: Self.lateAgreement, at: now)
             }
-            if usable >= wanted.profile.leastNodeCount, !hasFailedRepeatedly, state.servingFallback == nil {
+            let isGivenUp = state.fallback.givenUp != nil && !hasServed(wanted)
+            if usable >= wanted.profile.leastNodeCount, !hasFailedRepeatedly, !isGivenUp, state.servingFallback == nil {
                 broken("a fallback begins, although \(usable) nodes are usable")
             }
         } else if revision > 1, !isScaleOrdered, !orderedDeployments.contains(deployment) {
@@ -272,14 +295,15 @@ struct Invariants {
         }
     }
 
-    /// Whether three generations among the last five of one engine group have failed.
+    /// Whether three generations among the last five of one engine group have failed, or all that the budget
+    /// allows.
     private var hasFailedRepeatedly: Bool {
         generations.contains { group, newest in
             let failed = histories.filter {
                 $0.key.group == group && $0.value.endReason?.kind == .failure
                     && $0.key.generation.value + 5 > newest.value
             }
-            return group.role?.isEngine ?? false && failed.count >= 3
+            return group.role?.isEngine ?? false && failed.count >= min(3, configuration.restartBudget)
         }
     }
 
@@ -297,6 +321,7 @@ struct Invariants {
             broken("term \(term) has two leaders: \(known) and \(node)")
         }
         leaders[term] = node
+        if !machine.state.waits.isEmpty { count("elections during waits") }
         newestTerm = max(newestTerm, term)
         guard let highest = agreedIn.filter({ $0.key < term }).values.max(),
             let last = committed[highest], highest > machine.consensus.snapshotIndex

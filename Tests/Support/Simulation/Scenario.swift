@@ -131,12 +131,13 @@ extension SimulationConfiguration {
     /// The command that repeats exactly this run.
     public var replayCommand: String {
         "glm-simulate --seed \(seed) --nodes \(nodeCount) --profile \(deployment.profile.name)"
+            + (hasDrawnTimes ? "" : " --plain-times")
     }
 }
 
 extension Profile {
     /// The number of nodes that all groups need.
-    fileprivate var nodeCount: Int { roles.map { $0.groups * $0.nodes }.reduce(0, +) }
+    var nodeCount: Int { roles.map { $0.groups * $0.nodes }.reduce(0, +) }
 }
 
 extension Deployment {

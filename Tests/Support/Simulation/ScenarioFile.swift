@@ -27,6 +27,8 @@ extension SimulationConfiguration {
         store \((storeProcess ?? .owner).rawValue)
         routers \(deployment.profile.groups(of: .router))
         obstacles \(Int((obstacleChance * 100).rounded())) %
+        load \(loads.upperBound.wholeMilliseconds) ms
+        limits \(hasLowLimits ? "low" : "usual")
         budget \(restartBudget) failures
         memfabric \(memfabric)
         pairs \(breaksLoneRestarts ? "break" : "hold")
@@ -94,6 +96,7 @@ extension SimulationConfiguration {
         case ("memfabric", let version):
             memfabric = String(version)
             return SimulatedFabric.versions.contains(memfabric)
+        case ("limits", "low"), ("limits", "usual"): hasLowLimits = words[1] == "low"
         case ("pairs", "break"), ("pairs", "hold"): breaksLoneRestarts = words[1] == "break"
         case ("fallback", "mixed"), ("fallback", "none"): hasFallback = words[1] == "mixed"
         default: return key == "seed"
@@ -110,6 +113,7 @@ extension SimulationConfiguration {
                 number == 0 ? nil : max(.milliseconds(number), Timing.canaryRange.lowerBound)
         case "newcomers": newcomerCount = Int(min(number, 100))
         case "routers": deployment.scale(to: [.router: Int(min(number, 256))])
+        case "load": lengthenLoads(to: .milliseconds(number))
         case "quiet": quietStart = .milliseconds(number)
         case "faults": faultPeriod = .milliseconds(number)
         case "converge": convergenceLimit = .milliseconds(number)

@@ -83,6 +83,8 @@ struct SimulatedHost {
     var isHostUp = true
     /// When each shard ended that a crash of the host has taken. The agent reads this from the files of its shim.
     var crashTimes: [ShardID: EndTime] = [:]
+    /// How each of the other shards ended. Its shim has written that down.
+    var exitStatuses: [ShardID: ExitStatus] = [:]
     /// Until this time, the agent is stopped by a signal or gets no CPU time.
     var pausedUntil = Instant.zero
     /// Whether the agent crashes at its next write. The write may be missing, partial or complete.

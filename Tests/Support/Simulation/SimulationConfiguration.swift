@@ -20,6 +20,10 @@ public struct SimulationConfiguration: Sendable {
     public var quietStart: Duration = .seconds(6)
     public var convergenceLimit: Duration = .seconds(120)
     public var calmEnd: Duration = .seconds(2)
+    /// How long a rank of an engine group loads.
+    var loads = ClusterSimulation.shortLoads
+    /// Whether it comes from ``withDrawnTimes()``.
+    var hasDrawnTimes = false
     /// The faults and their times.
     public var faults: [Fault] = []
     /// The largest payload of one append message. With a small value, the log is sent entry by entry.
@@ -71,6 +75,9 @@ public struct SimulationConfiguration: Sendable {
 
     var hostCount: Int { nodeCount + newcomerCount }
 
+    /// How long a load may show no progress.
+    var loadLimit: Duration { loads.upperBound + ClusterSimulation.probeDelay + Invariants.loadSlack }
+
     /// The deployment gets short time limits, so that a simulation of half a minute contains many launches.
     public init(seed: UInt64, nodeCount: Int, deployment: Deployment) {
         self.seed = seed
@@ -82,7 +89,7 @@ public struct SimulationConfiguration: Sendable {
         timing.stableView = ClusterSimulation.stableView
         timing.unresponsiveAfter = .seconds(5)
         // A simulated engine shows no progress, so it gets five times this setting.
-        timing.loadStall = ClusterSimulation.loadLimit / 5
+        timing.loadStall = loadLimit / 5
         timing.stopGrace = .seconds(3)
         timing.drainTimeout = .seconds(6)
         timing.planGrace = .seconds(8)

@@ -16,12 +16,13 @@ struct Options {
           --profile NAME    the profile to deploy (drawn from the seed)
           --scenario FILE   run the scenario in this file instead of a seed
           --hours N         simulate N hours, and check that the memory of the nodes does not grow
+          --plain-times     draw no long loads, pauses of operators, or further clock jumps and elections
           --shrink          simplify a failing history, and print its scenario
           --coverage        print which states were reached, and which were not
           --trace           print what happens
           --json            print the results as JSON
         """
-    private static let flags = ["--shrink", "--coverage", "--trace", "--json"]
+    private static let flags = ["--plain-times", "--shrink", "--coverage", "--trace", "--json"]
     private static let withValue = [
         "--seed", "--seeds", "--nodes", "--profile", "--scenario", "--hours",
     ]
@@ -80,8 +81,10 @@ struct Options {
                     return AnySequence([try SimulationConfiguration(text: text)])
                 }
                 let (profile, nodes) = (self["--profile"], self["--nodes"].flatMap { Int($0) })
-                let scenario = { seed throws(UnknownProfile) in
-                    try SimulationConfiguration.scenario(seed: seed, profileName: profile, nodeCount: nodes)
+                let isPlain = has("--plain-times") || hours != nil
+                let scenario = { (seed: UInt64) throws(UnknownProfile) in
+                    let plain = try SimulationConfiguration.scenario(seed: seed, profileName: profile, nodeCount: nodes)
+                    return isPlain ? plain : plain.withDrawnTimes()
                 }
                 // Whether a profile exists does not depend on the seed.
                 _ = try scenario(seeds.lowerBound)

@@ -9,7 +9,7 @@ import Testing
 @Suite struct ScenarioTests {
     @Test(arguments: [5, 7, 42] as [UInt64])
     func `a seed gives the same run, also from its text and while the states are counted`(seed: UInt64) throws {
-        let scenario = try SimulationConfiguration.scenario(seed: seed)
+        let scenario = try SimulationConfiguration.scenario(seed: seed).withDrawnTimes()
         let read = try SimulationConfiguration(text: scenario.text)
         var first = ClusterSimulation(scenario, keepsTranscript: true)
         var second = ClusterSimulation(read, keepsTranscript: true, keepsCoverage: true)
@@ -22,7 +22,7 @@ import Testing
 
     @Test(arguments: 1...20 as ClosedRange<UInt64>)
     func `a scenario can be written and read again`(seed: UInt64) throws {
-        let scenario = try SimulationConfiguration.scenario(seed: seed)
+        let scenario = try SimulationConfiguration.scenario(seed: seed).withDrawnTimes()
         let read = try SimulationConfiguration(text: scenario.text)
         #expect(read.text == scenario.text)
         #expect(read.faults == scenario.faults)
@@ -30,7 +30,7 @@ import Testing
 
     @Test(arguments: 1...20 as ClosedRange<UInt64>)
     func `a scenario with one node less keeps its other properties as text`(seed: UInt64) throws {
-        var scenario = try SimulationConfiguration.scenario(seed: seed)
+        var scenario = try SimulationConfiguration.scenario(seed: seed).withDrawnTimes()
         scenario.nodeCount -= 1
         let read = try SimulationConfiguration(text: scenario.text)
         #expect(read.deployment == scenario.deployment)

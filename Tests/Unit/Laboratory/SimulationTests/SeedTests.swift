@@ -11,7 +11,8 @@ import Testing
     @Test func `sixty simulations reach every fault and state without a broken invariant`() async throws {
         // Preemptions are rare. One of the last two seeds has one.
         let scenarios = try (Array(1...58 as ClosedRange<UInt64>) + [159, 160]).map {
-            try SimulationConfiguration.scenario(seed: $0)
+            let plain = try SimulationConfiguration.scenario(seed: $0)
+            return $0 <= 58 ? plain.withDrawnTimes() : plain
         }
         var counters: [String: Int] = [:]
         var coverage = Coverage()
@@ -26,7 +27,8 @@ import Testing
         }
         let events = [
             "test requests", "nodes stay lost", "lost nodes flap",
-            "preemptions", "fallbacks",
+            "preemptions", "fallbacks", "commits during pauses", "loads that lengthen a wait",
+            "loads that reach a limit", "ends by a boot", "elections during waits", "clock jumps during loads",
         ]
         let missing = (Fault.Kind.allCases.map(\.rawValue) + events).filter { counters[$0] == nil }
         #expect(missing.isEmpty, "sixty seeds without \(missing)")
@@ -59,6 +61,7 @@ import Testing
             1714, 1716, 2025, 2154, 2239, 2522, 2629, 2969, 3616, 3996, 4039, 4163, 4193, 4226,
             4334, 4645, 5081, 5176, 5237, 5330, 5365, 6073, 6358, 6375, 6669, 6729, 6833, 7857,
             8247, 8670, 8808, 9240, 9623, 9913,
+            84, 284, 700141, 700481, 700552, 700582, 700615, 700840, 701446,
         ] as [UInt64])
     func `seeds that once showed a bug break no invariant any more`(seed: UInt64) throws {
         Self.result(of: try .scenario(seed: seed))
