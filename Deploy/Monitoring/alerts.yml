@@ -53,6 +53,13 @@ groups:
           description: >-
             Check that the agents run, that `http_listen` is 0.0.0.0:7601, and that the firewall allows this port.
 
+      - alert: GlmFallbackStays
+        expr: max by (cluster) (glm_agent_fallback_stays and on (instance) glm_agent_quorum == 1) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: The wanted deployment of cluster {{ $labels.cluster }} keeps failing, so its fallback stays.
+          description: Run `glm-agent why`. Remove the cause, and apply the file again.
+
       - alert: GlmPaused
         expr: max by (cluster) (glm_agent_paused and on (instance) glm_agent_quorum == 1) == 1
         for: 1m

@@ -38,6 +38,8 @@ struct Metrics {
         gauge("unverified", "Whether nothing shows that the answers are right.", status.unverified != nil)
         gauge("wanted", "Whether the deployment should run.", status.wanted == .running)
         gauge("paused", "Whether an operator has paused the repairs.", status.pause != nil)
+        gauge(
+            "fallback_stays", "Whether the leader no longer tries to end the fallback.", status.fallback?.stays == true)
         gauge("is_leader", "Whether this agent leads.", status.leader == status.node)
         gauge("has_leader", "Whether this agent knows a leader.", status.leader != nil)
         gauge("term", "The term of the consensus.", Double(status.term))
