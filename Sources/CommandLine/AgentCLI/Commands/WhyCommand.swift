@@ -20,13 +20,13 @@ extension OptionSpec {
 func showWhy(_ invocation: Invocation) throws -> ExitCode {
     let arguments = invocation.arguments
     let wantsBundle = arguments.has(.bundle) || arguments[.bundleFile] != nil
-    if invocation.subject.isEmpty {
+    if try invocation.subject.isEmpty || !wantsBundle && isReplacedByFallback(invocation) {
         guard !wantsBundle else { throw invocation.misuse("--bundle needs a GROUP") }
         if arguments.has(.slow) { return try showWhySlow(invocation) }
         let answer: ProblemsAnswer = try invocation.control.get("/v1/problems")
-        let isReady = try invocation.control.status().ready
+        let status = try invocation.control.status()
         invocation.show(answer) { answer.text(on: $0) }
-        return isReady ? .success : .notReady
+        return status.ready && status.fallback?.stays != true ? .success : .notReady
     }
     guard !arguments.has(.slow) else { throw invocation.misuse("--slow takes no GROUP") }
     let answer = try invocation.control.why(invocation.subject)
@@ -43,4 +43,11 @@ func showWhy(_ invocation: Invocation) throws -> ExitCode {
     try bundle.write(to: path)
     struct Written: Encodable { let file: String }
     return invocation.show(Written(file: path)) { _ in Bundle.advice(for: path) }
+}
+
+/// Such a group is in no plan any more. Its failure is a problem of the cluster.
+private func isReplacedByFallback(_ invocation: Invocation) throws -> Bool {
+    let status = try invocation.control.status()
+    return status.fallback?.failedGroup == invocation.subject
+        && !status.groups.contains { $0.name == invocation.subject }
 }
