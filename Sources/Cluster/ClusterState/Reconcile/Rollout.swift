@@ -170,6 +170,7 @@ struct Rollout: Rules {
     private func handOver(_ next: inout ReplicatedState) {
         for old in state.retired {
             if !old.isRunning, seen[old].isGone { next.forget(old) }
+            if isNeededAgain(old) { next.admit(old.id, stamp) }
             guard old.takesTraffic else { continue }
             if reasonToWithdraw(old) != nil {
                 next.withdraw(old.id, stamp)
@@ -187,11 +188,28 @@ struct Rollout: Rules {
     }
 
     private func reasonToWithdraw(_ old: Instance) -> WithdrawalReason? {
-        if let successor = state.current(of: old.name), isInUse(successor) { return .successorInUse }
+        if let successor = state.current(of: old.name), isInUse(successor), !awaitsTest(successor) {
+            return .successorInUse
+        }
         if !state.isWanted(old.name) { return .groupUnwanted }
         if old.retirement?.strategy.isAtOnce == true, !isTakenBack(old) { return .orderedAtOnce }
         if lacksNodesForService, !freesEnoughNodes(old) { return .nodesNeeded }
         return nil
+    }
+
+    /// Whether the newest test of a successor has no answer yet, as after a cut of the network.
+    private func awaitsTest(_ successor: Instance) -> Bool {
+        guard successor.role.isEngine, case .serving(_, .busy) = seen[successor].verdict else { return false }
+        return !situation.hasPassed(timing.obstacleLimit, timeInStage(successor))
+    }
+
+    /// Whether a withdrawn engine is all that its role has, because its successor has failed before the drain.
+    private func isNeededAgain(_ old: Instance) -> Bool {
+        guard old.stage == .withdrawn, old.role.isEngine, state.record(of: old.name).failureOfLatest != nil else {
+            return false
+        }
+        let fitsIn = state.workers.allSatisfy { $0.role != old.role && state.canPair(old, $0) }
+        return fitsIn && reasonToWithdraw(old) == nil && !Succession(self).isInTheWay(old)
     }
 
     private enum ReinstatementReason {
