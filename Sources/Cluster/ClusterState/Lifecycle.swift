@@ -118,7 +118,7 @@ extension ReplicatedState {
         update(id) { $0 = new }
         let isService = !needsTest && !awaitsFirstAnswer(new)
         update(id.group) {
-            $0.lastLoad = measured ?? $0.lastLoad ?? load
+            $0.lastLoad = measured ?? $0.lastLoad
             if isService { $0.ends.noteService() }
         }
         pairServes(new)

@@ -83,7 +83,8 @@ extension ReplicatedState {
 
     /// The latest generation of a group answers.
     mutating func load(_ name: String = "prefill-0", at time: WallTime = Fixture.time) {
-        loaded(record(of: GroupName(name)).id, Stamp(time))
+        let id = record(of: GroupName(name)).id
+        loaded(id, in: instance(id)?.launchedAt.map { time - $0 }, Stamp(time))
     }
 
     /// The latest generation of a group ends.
