@@ -118,7 +118,9 @@ struct AbsenceJudge: Hashable, Sendable {
     private func servingWait(for lost: RankView, since suspected: Instant, _ round: GroupRound) -> Wait {
         let policy = round.policy
         let silentSince = suspected.notBefore(lost.absentSince).notBefore(probe.answeredAt)
-        let resultDue = (probe.askedAt ?? round.now) + MasterProbe.resultLimit(policy)
+        var resultDue = (probe.askedAt ?? round.now) + MasterProbe.resultLimit(policy)
+        // Leaders may change faster than the probe of a stuck engine ends.
+        if !round.silent.isEmpty { resultDue = min(resultDue, silentSince + round.silenceLimit + policy.probeLimit) }
         let endsAt =
             switch probe.result {
             case _ where mayBeBusy: silentSince + round.patienceWithoutProof

@@ -42,6 +42,16 @@ import Testing
         #expect(group.decide().end?.kind == .nodeLost)
     }
 
+    @Test func `a lost node ends its generation although no leader stays for the result of its probe`() {
+        var group = GroupDriver.serving()
+        group.lose(0)
+        let ends = (1...10).map { _ in
+            group.elect(after: .zero)
+            return group.decide().end ?? group.decide(after: .seconds(10)).end
+        }
+        #expect(ends.firstIndex { $0?.kind == .nodeLost } == 8)
+    }
+
     @Test func `a new leader probes the engine again before it ends a generation`() {
         var group = GroupDriver.serving()
         group.lose(0)
