@@ -27,7 +27,7 @@ LEAST_SIMULATED = 10
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 COPY = ROOT / ".build" / "planted"
-SIMULATOR = "Tests/Support/Simulation"
+JUDGES = "Tests/Support/Simulation", "Tests/Support/Worlds"
 # A run that takes longer is in an endless loop.
 RUN_SECONDS = 600
 
@@ -114,7 +114,7 @@ def manifest(bugs):
     text, count = re.subn(
         r"targets: join\(cLibraries, cores, .*\)\s*\.filter \{[^}]*\}",
         "targets: cLibraries + cores.filter {\n"
-        f"        $0.type != .test || ({json.dumps(test_targets(bugs))} as [String]).contains($0.name)\n"
+        f"        $0.type != .test || ({json.dumps([*test_targets(bugs), 'Worlds'])} as [String]).contains($0.name)\n"
         "    } + [\n"
         '        .executableTarget(name: "runner", dependencies: ["Base", "Simulation"])\n    ]',
         text)
@@ -152,8 +152,9 @@ def build(bugs, chosen):
         path = old.relative_to(copied)
         if old.is_file() and path.parts[0] != "runner" and not (ROOT / "Sources" / path).exists():
             old.unlink()
-    shutil.rmtree(COPY / SIMULATOR, ignore_errors=True)
-    shutil.copytree(ROOT / SIMULATOR, COPY / SIMULATOR)
+    for judge in JUDGES:
+        shutil.rmtree(COPY / judge, ignore_errors=True)
+        shutil.copytree(ROOT / judge, COPY / judge)
     write(COPY / "Sources" / "Primitives" / "Base" / "Planted.swift", SWITCH)
     write(COPY / "Sources" / "runner" / "main.swift", (HERE / "Runner.swift").read_text())
     write(COPY / "Package.swift", manifest(chosen))
