@@ -134,7 +134,6 @@ extension World {
     mutating func inject(_ fault: Fault) {
         note("FAULT \(fault)")
         client.noteChange(at: now, isFault: !fault.isLossOfPower)
-        faults += 1
         switch fault {
         case .newLeader: elect()
         case .powerCut:

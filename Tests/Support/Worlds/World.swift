@@ -91,7 +91,6 @@ struct World {
     var absences: [NodeID: Absence] = [:]
     /// The processes that do not end.
     var unkillable: [Leftover] = []
-    var faults = 0
     /// False if nobody repairs anything.
     var isRepaired = true
     var hasRequests = true
