@@ -120,7 +120,8 @@ final class ShardRunner {
                         + "Until this is known, it counts as running")
             }
             needsTuning = true
-            runs(shard, processID, .adopted(processID: processID))
+            let process = processID.flatMap(ProcessIdentity.init(of:))
+            runs(shard, processID, .adopted(processID: processID, age: process?.age))
         case .lingers(let processIDs):
             // The shard does not count as ended, because its processes may hold dies and ports. But its group learns of
             // the failure now.

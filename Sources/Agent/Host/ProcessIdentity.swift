@@ -27,6 +27,14 @@ extension ProcessIdentity {
     /// Whether the process still runs. A process that has ended but is not reaped does not run.
     public var isAlive: Bool { ProcessIdentity(of: processID) == self }
 
+    /// How long the process has run.
+    public var age: Duration {
+        var now = timespec()
+        clock_gettime(CLOCK_BOOTTIME, &now)
+        let start = Duration.seconds(startTicks) / sysconf(Int32(_SC_CLK_TCK))
+        return max(.seconds(now.tv_sec) + .nanoseconds(now.tv_nsec) - start, .zero)
+    }
+
     /// Sends a signal to this process and to no other.
     /// - Returns: false if the process is gone or this user may not signal it.
     @discardableResult

@@ -109,7 +109,7 @@ extension ReplicatedState {
         return lasting.map { PlannedWorker($0.assignment) }
     }
 
-    /// A loading instance answers. `measured` is nil if the agent of rank 0 has not seen the whole load.
+    /// A loading instance answers. `measured` is nil if the agent of rank 0 has missed the end of the load.
     public mutating func loaded(_ id: InstanceID, in measured: Duration? = nil, _ stamp: Stamp) {
         guard var new = instance(id), case .loading(let needsTest) = new.stage else { return }
         let load = measured ?? new.stageSince.map { max(stamp.time - $0, .zero) }

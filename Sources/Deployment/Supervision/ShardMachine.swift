@@ -15,8 +15,9 @@ public enum ShardInput: Hashable, Sendable {
     /// The node will not launch the shard.
     case refused(ShardReason)
     case started(processID: Int32)
-    /// A shim from an earlier run of this agent still runs the shard or still has its data.
-    case adopted(processID: Int32?)
+    /// A shim from an earlier run of this agent still runs the shard or still has its data. `age` is how long its
+    /// process has run.
+    case adopted(processID: Int32?, age: Duration? = nil)
     /// SIGKILL does not end some of its processes.
     case lingers(processIDs: [Int32])
     case exited(ExitStatus, at: EndTime? = nil, logTail: [String])
@@ -91,7 +92,10 @@ public struct ShardMachine: Hashable, Sendable {
     public private(set) var nextDeadline: Instant?
     /// When the engine's process started or was adopted.
     private var loadingSince: Instant?
-    private var isAdopted = false
+    /// When the engine's process started. Nil if that is unknown.
+    private var startedAt: Instant?
+    /// Whether this agent has seen the load before its end. Otherwise the first answer says nothing about its time.
+    private var seesLoad = false
     /// When the agent first read in the log that the engine serves. After a restart of the agent this can be later than
     /// the event itself.
     private var loggedReadyAt: Instant?
@@ -138,6 +142,7 @@ public struct ShardMachine: Hashable, Sendable {
     /// The node was suspended for `duration`. This time does not count for any limit.
     public mutating func wasSuspended(for duration: Duration) {
         loadingSince = loadingSince.map { $0 + duration }
+        startedAt = startedAt.map { $0 + duration }
         loggedReadyAt = loggedReadyAt.map { $0 + duration }
         if let since = failing?.since { failing?.since = since + duration }
         askedAt = askedAt + duration
@@ -157,9 +162,12 @@ public struct ShardMachine: Hashable, Sendable {
             if report.state == .waiting, !isEnding { actions.append(.prepare) }
         case .prepared(let obstacle): prepared(obstacle, at: now)
         case .refused(let reason): gone(.exited, reason, at: nil)
-        case .started(let processID): running(processID, at: now)
-        case .adopted(let processID):
-            isAdopted = true
+        case .started(let processID):
+            startedAt = now
+            seesLoad = true
+            running(processID, at: now)
+        case .adopted(let processID, let age):
+            startedAt = age.map(now.earlier)
             running(processID, at: now)
         case .lingers(let processIDs): lose(.unkillable(processIDs: processIDs), at: nil)
         case .exited(let status, let endedAt, let logTail):
@@ -284,7 +292,7 @@ public struct ShardMachine: Hashable, Sendable {
         guard loss == nil else { return }
         switch (report.state, result) {
         case (.loading, .answers), (.ready, .answers), (.unresponsive, .answers):
-            if report.state == .loading, !isAdopted { report.loadTime = loadingSince.map { now - $0 } }
+            if report.state == .loading, seesLoad { report.loadTime = startedAt.map { now - $0 } }
             report.state = .ready
             report.reason = nil
             failing = nil
@@ -305,6 +313,8 @@ public struct ShardMachine: Hashable, Sendable {
     private mutating func probeFailedWhileLoading(_ result: ProbeResult, at now: Instant) {
         report.reason = .notServingYet(result)
         if case .starting = result { warmsUp() }
+        // The port opens only near the end of a load.
+        if result == .refused { seesLoad = true }
         nextDeadline = now + policy.readinessInterval
         if let since = loadingSince, now - since >= policy.loadLimit {
             report.reason = .loadsLong(over: policy.loadLimit, result)
@@ -336,6 +346,7 @@ public struct ShardMachine: Hashable, Sendable {
         case .loading:
             report.reason = .deploymentUnknown
             loadingSince = now
+            seesLoad = false
             loggedReadyAt = loggedReadyAt.map { _ in now }
             nextDeadline = now + policy.readinessInterval
         case .ready, .unresponsive: nextDeadline = now + policy.livenessInterval

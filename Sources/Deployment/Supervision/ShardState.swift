@@ -125,7 +125,7 @@ public struct ShardReport: Hashable, Sendable {
     public var address: AddressState?
     /// For a router: the URLs of the workers to which it sends requests. Nil until it has told them.
     public var workers: [String]?
-    /// On rank 0: the time from the start of its process to its first answer. Nil unless this agent has seen both.
+    /// On rank 0: the time from the start of its process to its first answer. Nil if the agent has missed that.
     public var loadTime: Duration?
     /// Whether the shard has ended because its host or its pod has started again.
     public var hasBooted = false

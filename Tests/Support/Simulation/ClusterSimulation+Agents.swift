@@ -28,8 +28,9 @@ extension ClusterSimulation {
         for shard in hosts[index].engines.keys.sorted() {
             let processID = hosts[index].engines[shard]?.processID ?? 0
             let cluster = hosts[index].engines[shard]?.cluster
+            let age = hosts[index].engines[shard].map { now - $0.startedAt }
             give(.inherited(shard, by: cluster), to: index)
-            give(.shard(shard, .adopted(processID: processID)), to: index)
+            give(.shard(shard, .adopted(processID: processID, age: age)), to: index)
         }
         for shard in hosts[index].ended {
             let time = hosts[index].crashTimes.removeValue(forKey: shard)

@@ -26,7 +26,7 @@ extension ClusterSimulation {
         nextProcessID += 1
         hosts[index].engines[shard] = SimulatedHost.Engine(
             processID: nextProcessID, group: group,
-            cluster: machines[index]?.consensus.participants.cluster, loadedAt: now + loads,
+            cluster: machines[index]?.consensus.participants.cluster, startedAt: now, loadedAt: now + loads,
             workers: machines[index]?.state.instance(shard.id)?.workers.map(\.url) ?? [])
         hosts[index].engines[shard]?.isDisaggregated = spec?.argv.contains("--pd-disaggregation") == true
         after(delay) { $0.engineStarted(index, shard) }

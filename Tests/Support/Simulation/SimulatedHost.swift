@@ -19,7 +19,7 @@ struct SimulatedHost {
         /// The group, as the agent knew it at the launch.
         let group: Assignment?
         let cluster: ClusterNumber?
-        let loadedAt: Instant
+        let startedAt, loadedAt: Instant
         /// Whether the agent was informed that the engine runs.
         var isStarted = false
         /// For a router: the URLs of its workers. The URL is also the worker's ID.

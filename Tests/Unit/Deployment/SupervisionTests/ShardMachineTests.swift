@@ -319,6 +319,15 @@ import Testing
         #expect(shard.state == .ready)
     }
 
+    @Test(arguments: [(ProbeResult.refused, Duration.seconds(301) as Duration?), (.failing("timeout"), nil)])
+    func `a restarted agent measures a load if it sees its end`(first: ProbeResult, load: Duration?) {
+        var shard = ShardDriver()
+        shard.take(.adopted(processID: 4711, age: .seconds(300)), .tick, .probed(first))
+        shard.wait(.seconds(1))
+        shard.take(.probed(.answers))
+        #expect(shard.report.loadTime == load)
+    }
+
     @Test func `an adopted shard with only leftover processes never becomes ready again`() {
         var shard = ShardDriver()
         shard.take(.adopted(processID: 4711))
