@@ -44,6 +44,8 @@ public struct Limits: Hashable, Sendable {
     /// A fallback finishes its streams, while new requests get no answer. Then it is killed.
     public var fallbackDrain: Duration { min(timing.drainTimeout, .seconds(60)) }
 
+    /// The launch gate blocks a group on the same nodes. Then a change is rolled back, and an operator is called.
+    public var gate: Duration { timing.obstacleLimit }
     /// The launch gate blocks a group. Then the fallback begins, because each node has had its turn to be replaced.
     public func blockedLaunch(nodes: Int) -> Duration { timing.obstacleLimit * (nodes + 2) }
 
@@ -99,7 +101,7 @@ extension Limits {
         case .decodeTimeout(let time): .after(time, then: .proceed)
         case .steadiness: .after(timing.returnHold, then: .proceed)
         case .router: .after(timing.obstacleLimit, then: .proceed)
-        case .gateFinding: .after(timing.obstacleLimit, then: .replaceLaunch)
+        case .gateFinding: .after(gate, then: .replaceLaunch)
         case .interruption, .spare, .unplaced, .store(_, isStopped: true), .lostLaunch(_, _, .startOrder):
             .needsOperator
         case .lostLaunch: .after(Self.adoption, then: .proceed)

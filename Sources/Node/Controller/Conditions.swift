@@ -13,8 +13,6 @@ struct Conditions: Sendable {
     private var retired: [GroupSummary] = []
     /// Why instances that must be replaced keep running, according to the last decision that tells it.
     private var held: [GroupName: GroupWait] = [:]
-    /// Since when the launch gate keeps a group from starting.
-    private var gateBlockedSince: [GroupName: Instant] = [:]
 
     subscript(group: GroupName) -> GroupSummary? { current[group] }
 
@@ -30,16 +28,15 @@ struct Conditions: Sendable {
     var all: [GroupSummary] { current.keys.sorted().compactMap { current[$0] } + retired }
 
     mutating func update(
-        _ cluster: ClusterKnowledge, _ decision: Decision, _ observer: Observer,
+        _ cluster: ClusterKnowledge, _ decision: Decision, _ seen: Observations, _ observer: Observer,
         _ gates: GateRunner, steps: inout StepQueue
     ) {
         let previous = self
         current = [:]
         retired = []
-        gateBlockedSince = [:]
         held = decision.held ?? held
         addInstances(cluster, decision, observer, gates)
-        addWaitingGroups(cluster, decision, gates, previous: previous, steps: &steps)
+        addWaitingGroups(cluster, decision, seen, gates, previous: previous, steps: &steps)
     }
 
     private mutating func addInstances(
@@ -61,11 +58,11 @@ struct Conditions: Sendable {
     }
 
     private mutating func addWaitingGroups(
-        _ cluster: ClusterKnowledge, _ decision: Decision, _ gates: GateRunner, previous: Conditions,
-        steps: inout StepQueue
+        _ cluster: ClusterKnowledge, _ decision: Decision, _ seen: Observations, _ gates: GateRunner,
+        previous: Conditions, steps: inout StepQueue
     ) {
         let state = cluster.state
-        let limit = cluster.timing.obstacleLimit
+        let limit = Limits(cluster.timing).gate
         for name in state.plan?.names ?? [] {
             guard let wait = decision.waits[name] else { continue }
             var summary = GroupSummary(
@@ -74,13 +71,10 @@ struct Conditions: Sendable {
                 answers: .no, launchAt: wait.launchIn.map { (cluster.wall + $0).second })
             summary.generation = state.record(of: name).generation
             let isTakingOver = GateRules(cluster: cluster).isTakingOver(gates[name])
-            if case .waits(let obstacle, _) = wait.reason, obstacle.isOfGate, !isTakingOver {
-                let since = previous.gateBlockedSince[name] ?? cluster.now
-                gateBlockedSince[name] = since
-                if cluster.now - since >= limit {
-                    summary.reason = .obstructed(obstacle, longerThan: limit)
-                    summary.needsOperator = true
-                }
+            let isOverdue = seen[name].gate.longestBlock >= limit && !isTakingOver
+            if isOverdue, case .waits(let obstacle, _) = wait.reason, case .gateFinding = obstacle {
+                summary.reason = .obstructed(obstacle, longerThan: limit)
+                summary.needsOperator = true
             }
             let wasLogged = previous.current[name]?.needsOperator == true
             if summary.needsOperator, !wasLogged, let reason = summary.reason {
@@ -117,14 +111,5 @@ struct Conditions: Sendable {
         guard instance.isCurrent else { return nil }
         if let wait = held[instance.name] { return wait }
         return instance.isPending ? .admission : nil
-    }
-}
-
-extension GroupWait {
-    fileprivate var isOfGate: Bool {
-        switch self {
-        case .examination, .gateFinding: true
-        default: false
-        }
     }
 }

@@ -80,7 +80,7 @@ struct Controller: Sendable {
         planWait = planWait(decision, seen)
         decisionDue = decision.dueIn.map { cluster.now + $0 }
         gates.examine(for: decision, cluster, conditions: conditions, steps: &steps, using: &generator)
-        conditions.update(cluster, decision, observer, gates, steps: &steps)
+        conditions.update(cluster, decision, seen, observer, gates, steps: &steps)
         failures.update(cluster)
         let record = service.step(cluster, conditions: conditions)
         if !steps.inFlight.contains(.state), !handover.awaitsNewerLeader(cluster) {

@@ -63,7 +63,7 @@ struct AdoptionRules: Rules {
         guard state.record(of: name).generation == .none else { return false }
         return seen.unreported.contains { node in
             guard let absence = seen.absences[node] else { return true }
-            return absence.hostAnswers && absence.duration < Limits.adoption
+            return absence.hostAnswers && !situation.hasPassed(Limits.adoption, absence.duration)
         }
     }
 }

@@ -89,8 +89,7 @@ struct FallbackRules: Rules {
             return situation.hasCome(taint.since + state.limits(of: group.name).unfitNode)
         }
         let limit = Limits(timing).blockedLaunch(nodes: group.nodes.count)
-        let blockedFor = seen[group.name].gate.examination?.blockedFor ?? [:]
-        let isBlocked = blockedFor.values.contains { $0 >= limit }
+        let isBlocked = seen[group.name].gate.longestBlock >= limit
         let failures = state.record(of: group.name).failures
         let isBudgetUsed = state.hasFailed(group.name) && failures >= timing.restartBudget
         guard isBlocked || isBudgetUsed else { return false }

@@ -157,6 +157,9 @@ public enum Gate: Sendable {
 
     var examination: Examination? { if case .examined(let found) = self { found } else { nil } }
 
+    /// How long the gate has blocked the group while that has kept at least one node.
+    public var longestBlock: Duration { examination?.blockedFor.values.max() ?? .zero }
+
     /// The findings that block the launch. It is empty without an examination.
     var obstacles: [GateFinding] { examination?.obstacles ?? [] }
 

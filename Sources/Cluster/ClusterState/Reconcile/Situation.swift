@@ -89,10 +89,11 @@ extension Rules {
         }
     }
 
-    /// Whether the launch gate has blocked a group on its planned nodes for `obstacleLimit`.
+    /// Whether the launch gate has blocked a group on its planned nodes for too long. Only an examination ends this
+    /// wait, so the leader need not wake at its deadline.
     func isBlockedTooLong(_ group: Assignment) -> Bool {
         guard let examination = seen[group.name].gate.examination else { return false }
-        return examination.hasBlocked(group.nodes, for: timing.obstacleLimit)
+        return examination.hasBlocked(group.nodes, for: Limits(timing).gate)
     }
 
     /// Whether the deadline of a wait has come. The status shows the same deadline.
