@@ -44,6 +44,15 @@ extension ReplicatedState {
         return ReturnTimes(withoutInterruption: begin, earliest: begin + timing.returnHold, latest: begin + wait)
     }
 
+    /// The launch of the wanted deployment whose failure keeps the fallback. Nil while a return may follow.
+    public var launchThatKeepsFallback: InstanceID? {
+        if let givenUp = fallback.givenUp { return givenUp }
+        guard fallback.stays, let lastReturn = revisions.last(where: { !isFallback($0) }) else { return nil }
+        let failed = groups.filter { $0.ends.hasFailure(ofRevision: lastReturn.number) }
+        guard let worst = failed.max(by: { $0.failures < $1.failures }) else { return nil }
+        return worst.lastFailure.map { InstanceID(worst.name, $0.generation) }
+    }
+
     /// The fallback whose engines answer the requests. It may do so while the next revision loads.
     public var servingFallback: Deployment? {
         let workers = workers
@@ -87,8 +96,8 @@ extension ReplicatedState {
         guard let wanted = wantedRevision else { return }
         let hopeless = (plan?.names ?? []).filter { restartRule(of: $0).condemnsLaunch }
         if !isFallback {
-            fallback.failedReturns = failedReturns(at: stamp.time)
             fallback.givenUp = hopeless.first.map { record(of: $0).id }
+            fallback.failedReturns = hopeless.isEmpty ? failedReturns(at: stamp.time) : 0
         }
         let isReturn = new == wanted.deployment
         let author: Revision.Author = isReturn ? .retry(of: wanted.number) : .fallback(of: wanted.number)

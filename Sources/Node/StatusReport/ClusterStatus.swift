@@ -118,12 +118,13 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var latestReturn: WallTime?
         public var failedReturns: Int
         public var isManual: Bool
-        /// The group with which the wanted revision was given up, and its failure.
+        /// The group of the wanted revision for which the fallback stays, and its last failure.
         public var failedGroup: String?
         public var failure: Failure?
 
         /// Whether the leader has stopped its attempts to return.
-        public var stays: Bool { failedGroup != nil || failedReturns >= Limits.failedReturns }
+        public var stays: Bool { failedGroup != nil || areReturnsUsedUp }
+        var areReturnsUsedUp: Bool { failedReturns >= Limits.failedReturns }
     }
 
     /// The progress of the orders that replace groups.

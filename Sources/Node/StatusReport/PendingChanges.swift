@@ -121,13 +121,14 @@ extension StatusReport {
     var fallbackStatus: ClusterStatus.Fallback? {
         guard state.isFallback, let wanted = state.wantedRevision else { return nil }
         let times = isPaused ? nil : state.returnTimes
+        let failed = state.launchThatKeepsFallback
         return ClusterStatus.Fallback(
             wantedRevision: wanted.number, wantedProfile: wanted.deployment.profile.name,
             earliestReturn: times.map { state.wallTime(of: $0.earliest) },
             latestReturn: times.map { state.wallTime(of: $0.latest) },
             failedReturns: state.fallback.failedReturns,
             isManual: !wanted.deployment.policy.returnsFromFallback,
-            failedGroup: state.fallback.givenUp?.group.name, failure: state.fallback.givenUp.flatMap(failure))
+            failedGroup: failed?.group.name, failure: failed.flatMap(failure))
     }
 
     // MARK: - Drained nodes

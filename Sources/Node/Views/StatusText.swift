@@ -120,20 +120,18 @@ extension StatusNote {
 extension ClusterStatus.Fallback {
     public var causeText: String {
         guard let failedGroup else { return "\(wantedProfile) did not fit or kept failing on the usable nodes" }
+        if areReturnsUsedUp { return "\(wantedProfile) keeps failing, last in its group \(failedGroup)" }
         return "\(wantedProfile) has never given a right answer, and its group \(failedGroup) was given up"
     }
 
     public var returnText: String {
         let order =
             "apply your file again, or run `glm-agent apply --revision \(wantedRevision)`; this interrupts the service"
-        if failedGroup != nil {
-            return "It does not return by itself. Remove the cause that `glm-agent why` shows. Then \(order)"
+        if areReturnsUsedUp {
+            return "The fallback stays, because \(failedReturns) returns have failed. "
+                + "The next one follows a change of the nodes or of the deployment. To try now, \(order)"
         }
-        if stays {
-            return "It stays, because \(failedReturns) returns have failed. The next one follows a change of the nodes "
-                + "or of the deployment. `glm-agent events --restarts` shows the failures. "
-                + "To try now, \(order)"
-        }
+        if stays { return "It does not return by itself. Remove the cause that `glm-agent why` shows. Then \(order)" }
         if isManual { return "`fallback_return` is manual. When enough nodes work, \(order)" }
         guard let earliestReturn, let latestReturn else {
             return "It returns by itself when enough nodes work and have no cordon, and nothing is stopped or paused"

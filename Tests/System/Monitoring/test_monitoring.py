@@ -15,6 +15,7 @@ import unittest
 import urllib.parse
 
 from lab import ROOT, Client, Question, ask, isolate, run, wait_for, write
+from lab.layouts import MIXED
 from lab.testcase import ClusterTest
 
 SHIPPED = ROOT / "Deploy/Monitoring"
@@ -232,7 +233,7 @@ class Prometheus(ClusterTest):
             with self.raises(name):
                 for node in nodes:
                     node.end()
-        self.assertEqual(self.fired | {"GlmReduced", "GlmUnverified"},
+        self.assertEqual(self.fired | {"GlmReduced", "GlmUnverified", "GlmFallbackStays"},
                          set(re.findall(r"- alert: (\w+)", (SHIPPED / "alerts.yml").read_text())))
 
     def test_nonsense_from_the_first_start_raises_an_alert(self):
@@ -241,6 +242,24 @@ class Prometheus(ClusterTest):
         wait_for("the verdict", lambda: "known answer" in (self.status().get("unverified") or ""))
         self.start_prometheus()
         wait_for("the alert", lambda: self.query('ALERTS{alertname="GlmUnverified"}'))
+
+    def test_a_fallback_that_stays_raises_an_alert(self):
+        self.fired = set()
+        self.form(fallback=[MIXED], timing=self.cluster.settings["timing"] | {
+            "restart_budget": 1, "return_hold": "1s", "return_limit": "1s"})
+        self.start_prometheus()
+        wait_for("all nodes", lambda: len(self.query("glm_agent_fallback_stays == 0") or []) == self.count)
+        with self.raises("GlmFallbackStays"):
+            for node in self.nodes:
+                node.end()
+                node.start("env", "GLM_REHEARSAL_FAULT=crash-at-start/decode")
+                self.wait_until_ready()
+            self.glm("drill", "kill-shard", "decode-0/1", "--yes", "--timeout", "5s", check=False)
+            wait_for("three failed returns",
+                     lambda: (self.status().get("fallback") or {}).get("failed_returns") == 3, seconds=300)
+        why = " ".join(self.glm("why", check=False).stdout.split())
+        for text in "last in its group decode-0", "3 returns have failed":
+            self.assertIn(text, why)
 
     def test_a_missing_group_reaches_an_alert_and_a_webhook(self):
         self.fired = set()
