@@ -62,13 +62,15 @@ struct FailingRoute {
         return suspectWithoutComparison(prefill: prefill)
     }
 
-    /// The other routes show nothing. An engine that has never passed is more likely at fault than one that has.
+    /// The other routes show nothing. An engine is more likely at fault if it fails its probes, or has never passed.
     private func suspectWithoutComparison(prefill: ShardID) -> RouteTest.Blame {
         let neverPassed = canary.sides(of: route).filter { !$0.hasPassed }.map(\.engine)
         let awaitingTest = neverPassed.filter(\.awaitsTest)
         let isEvidenceWeak = [nil, .reportsError, .computesWrongToken].contains(streak.blame?.evidence)
         if awaitingTest.count == 1, isEvidenceWeak { return .init(awaitingTest[0].shard, .neverPassed) }
         if let blame = streak.blame { return blame }
-        return .init(neverPassed.count == 1 ? neverPassed[0].shard : prefill, .unexplained)
+        let failingProbes = canary.sides(of: route).map(\.engine).filter(\.failsProbe)
+        let doubtful = [failingProbes, neverPassed].first { $0.count == 1 }
+        return .init(doubtful?[0].shard ?? prefill, .unexplained)
     }
 }
