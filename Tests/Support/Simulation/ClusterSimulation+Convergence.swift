@@ -20,13 +20,16 @@ extension ClusterSimulation {
         let viewTime = Duration.seconds(Self.oldestViewSeconds)
         advance(to: now + viewTime)
         let isSettled = { (cluster: ClusterSimulation) in
-            guard cluster.newestMachine?.state.pause == nil else { return false }
+            guard cluster.newestMachine?.state.pause == nil, !cluster.owesReturn else { return false }
             // A cut may last beyond the period of the faults, and the cluster may seem well for a moment.
             return !cluster.network.pairs.contains { cluster.network[$0].isCut }
                 && cluster.hasConverged || cluster.restsAsOrdered
         }
         // A node that has flapped gets a rank only after its hold.
-        guard advance(upTo: limit - viewTime, until: isSettled) || advance(upTo: longestHold, until: isSettled) else {
+        guard
+            advance(upTo: limit - viewTime, until: isSettled) || advance(upTo: longestHold, until: isSettled)
+                || advance(upTo: longestReturn, until: isSettled)
+        else {
             return invariants.broken("not converged \(limit) after the last fault: \(missing)")
         }
         guard hasConverged else { return invariants.checkEnd(self) }
@@ -41,6 +44,19 @@ extension ClusterSimulation {
         if counters["launches"] != launches || !hasConverged {
             invariants.broken("the cluster had converged and did not stay so: \(missing)")
         }
+    }
+
+    /// Whether a fallback runs that must end by itself.
+    private var owesReturn: Bool {
+        guard let state = newestMachine?.state else { return false }
+        return state.isFallback && !state.fallback.stays
+    }
+
+    /// The time for the return from a fallback. Two failed returns make its wait four times as long.
+    private var longestReturn: Duration {
+        guard owesReturn || newestMachine?.state.isPlannedReturn == true else { return .zero }
+        let load = configuration.loads.upperBound + Self.probeDelay
+        return Limits(configuration.deployment.policy.timing, load: load).fallback * 4 + configuration.convergenceLimit
     }
 
     /// The rest of the longest hold of a node, and then the time for the groups that wait for it. Zero without a hold.

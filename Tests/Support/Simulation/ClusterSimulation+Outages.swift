@@ -176,7 +176,8 @@ extension ClusterSimulation {
         if generations != before { invariants.broken("a group loads \(cause)") }
     }
 
-    /// The missing groups must start again after the hold, without an interruption. A fallback must stay.
+    /// The missing groups must start again after the hold, without an interruption. Only the return from a
+    /// fallback may cause one.
     private mutating func bringBack(_ lost: [Int], areHeld: Bool) {
         let before = generations
         let mustServe = serves ? "when lost nodes return" : nil
@@ -185,7 +186,9 @@ extension ClusterSimulation {
             advance(upTo: Self.returnHold, serving: mustServe) { _ in false }
             if generations != before { invariants.broken("a group loads before the hold is over") }
         }
-        advance(upTo: configuration.convergenceLimit, serving: mustServe) { $0.hasConverged }
+        advance(upTo: configuration.convergenceLimit, serving: mustServe) {
+            $0.hasConverged || $0.newestMachine?.state.isPlannedReturn == true
+        }
         awaitConvergence()
     }
 

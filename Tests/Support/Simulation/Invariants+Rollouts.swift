@@ -19,7 +19,9 @@ extension Invariants {
         if isInterruptionAccepted, strategies.contains(where: { $0.mayInterrupt || $0.isAtOnce }) {
             return
         }
-        for withdrawn in step {
+        // The return from a fallback needs its nodes and its routers.
+        let fallbacks = new.deployment?.fallbacks ?? []
+        for withdrawn in step where !fallbacks.contains(where: { $0 == new.profile(of: withdrawn) }) {
             switch withdrawn.retirement?.reason {
             case .deploymentChanged, .restarted, .drained:
                 if new.isWanted(withdrawn.name) {
@@ -29,6 +31,10 @@ extension Invariants {
             }
         }
     }
+}
+
+extension ReplicatedState {
+    fileprivate func profile(of instance: Instance) -> Profile? { deployment(ofRevision: instance.revision)?.profile }
 }
 
 extension ClusterSimulation {

@@ -53,7 +53,12 @@ extension Invariants {
                 }
                 let before = old.record(of: instance.name)
                 let after = new.record(of: instance.name)
-                if after.failures > before.failures || after.ends.trialFailures > before.ends.trialFailures {
+                // The successor of the instance may fail in the same transaction.
+                let failed = old.running.count {
+                    $0.name == instance.name && new.instance($0.id)?.endReason?.kind == .failure
+                }
+                let added = max(after.failures - before.failures, after.ends.trialFailures - before.ends.trialFailures)
+                if added > failed {
                     broken("the boot of \(place.node) adds to the failures of \(instance.name)")
                 }
             default: break

@@ -67,6 +67,11 @@ import Testing
         Self.result(of: try .scenario(seed: seed))
     }
 
+    @Test(arguments: [360, 670, 1004, 1441] as [UInt64])
+    func `seeds that once failed with drawn times break no invariant any more`(seed: UInt64) throws {
+        Self.result(of: try SimulationConfiguration.scenario(seed: seed).withDrawnTimes())
+    }
+
     @Test func `different seeds give different runs`() throws {
         let transcripts = try [1, 2].map { (seed: UInt64) in
             var scenario = try SimulationConfiguration.scenario(seed: 1)
