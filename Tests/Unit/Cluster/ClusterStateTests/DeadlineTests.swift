@@ -61,6 +61,24 @@ import Testing
         #expect(!world.state.hasTrial && world.state.revision == 2, "\(world.story)")
     }
 
+    @Test func `a trial fails with the first wrong answer after its deadline`() throws {
+        var world = try withSpare.world()
+        world.client.acceptsInterruption = true
+        world.give(try #require(Change.lastRole.order(in: world, Strategy())))
+        world.run(for: .seconds(540))
+        let id = world.state.record(of: Role.decode.group(0)).id
+        var leader = world.leader
+        var seen = leader.observe(world)
+        let finding = CanaryFinding(route: [id.group], .wrongText("no", expected: []), .alone, since: world.stamp.wall)
+        seen.instances[id]?.verdict = .failing(finding)
+        func runs(afterSeconds seconds: Int) -> Bool {
+            var reconciler = Reconciler()
+            let stamp = Stamp(world.stamp.wall, time: world.stamp.time + .seconds(seconds))
+            return (reconciler.reconcile(world.state, seen, at: stamp).next ?? world.state).current(of: id.group) != nil
+        }
+        #expect(runs(afterSeconds: 600) && !runs(afterSeconds: 900))
+    }
+
     @Test(arguments: [true, false]) func `an ejection ends with the first test after its deadline`(passes: Bool) throws
     {
         let world = try Layout(shape: "4P1D", nodes: 6).world()
@@ -87,6 +105,7 @@ import Testing
         world.inject(.defect(Self.node, .crashes(after: .seconds(40))))
         world.run(for: .seconds(7 * 86_400))
         #expect(returns == 3 && world.state.fallback.stays && world.client.isServed, "\(world.story)")
+        #expect(world.state.launchThatKeepsFallback?.group == Role.decode.group(0))
         world.inject(.stopAgent(Self.node, for: .seconds(120)))
         world.run(for: .seconds(600))
         #expect(world.state.fallback.stays)
