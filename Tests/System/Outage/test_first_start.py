@@ -1,9 +1,14 @@
 """A deployment that has never worked must not look healthy. The agents must not restart it, or close its address."""
 
+import json
+import os
+import pathlib
+import tempfile
 import time
 import unittest
 
 from lab import Client, isolate, poll, wait_for
+from lab.commands import PROGRAM, run, write
 from lab.engines import Rehearsal
 from lab.service import Service
 from lab.steps import Steps
@@ -55,13 +60,34 @@ class FirstStartTests(unittest.TestCase):
             poll(lambda: service.status().get("fallback") and service.status().get("serving"), 180, pause=1)
             has_returned = poll(lambda: not service.status().get("fallback"), WATCHED_SECONDS, pause=1)
             self.status, self.why, events = (service.glm(word, check=False) for word in ("status", "why", "events"))
+            why_group = service.glm("why", "prefill-0", check=False).stdout
             before, _, after = events.stdout.partition("fallback")
             self.judge({
                 "prefill loads twice": sum("prefill-0" in load for load in service.loads()) == 2,
                 "the fallback stays": not has_returned and "does not return by itself" in self.status.stdout,
                 "`why` names the test and the error": all(part in self.why.stdout for part in ("trigger", "KeyError")),
+                "`why` explains the group that no longer runs": "KeyError" in why_group,
                 "no event tells of answers too early": "requests are answered" not in before,
                 "an event tells of the fallback's answers": "requests are answered" in after})
+
+    def test_apply_warns_of_a_profile_that_does_not_fit(self):
+        with Service(Rehearsal(load_seconds=1), "two nodes") as service:
+            service.form()
+            profile = json.loads((service.directory / "tiny.yaml").read_text()) | {"sglang": ">=99"}
+            newer = write(service.directory / "newer.yaml", json.dumps(profile))
+            for file, warns in (service[1].file, False), (service[1].configure(
+                    service.directory / "new.yaml", profile_file=str(newer)), True):
+                done = service.glm("apply", file, "--dry-run", check=False)
+                self.assertEqual("tiny does not fit SGLang" in done.stderr, warns, done.stderr)
+
+    def test_init_writes_no_file_if_no_profile_fits(self):
+        with tempfile.TemporaryDirectory() as directory:
+            write(pathlib.Path(directory, "python3"), "#!/bin/sh\necho 0.5.16\n", 0o755)
+            done = run("env", f"PATH={directory}:{os.environ['PATH']}", PROGRAM, "init", "a=127.0.0.1", "--ssh",
+                       "false", "--model", "/GLM-5.2-w4a8", "--output", f"{directory}/agent.yaml", check=False)
+            self.assertEqual((done.returncode, os.listdir(directory)), (2, ["python3"]), done.stderr)
+            self.assertIn("fits the installed SGLang", done.stderr)
+            self.assertIn("needs SGLang 0.5.22", done.stdout)
 
     def test_nonsense_is_unverified(self):
         overrides = {"environment": {}, "roles": {"decode": {"environment": {"GLM_REHEARSAL_FAULT": "nonsense"}}}}
