@@ -277,6 +277,12 @@ class Steps:
     def kill_agent(self, target):
         self.service.find(target)[0].end()
 
+    def crash(self, target):
+        """The process dies together with the agent of its node, as in a lack of memory."""
+        node, process = self.service.find(target)
+        node.end()
+        os.kill(process, signal.SIGKILL)
+
     def kill_shim(self, target):
         os.kill(parent(self.service.find(target)[1]), signal.SIGKILL)
 
