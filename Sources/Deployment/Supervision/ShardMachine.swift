@@ -313,8 +313,8 @@ public struct ShardMachine: Hashable, Sendable {
     private mutating func probeFailedWhileLoading(_ result: ProbeResult, at now: Instant) {
         report.reason = .notServingYet(result)
         if case .starting = result { warmsUp() }
-        // The port opens only near the end of a load.
-        if result == .refused { seesLoad = true }
+        // The port opens only for the warm-up.
+        if result == .refused || isWarmingUp { seesLoad = true }
         nextDeadline = now + policy.readinessInterval
         if let since = loadingSince, now - since >= policy.loadLimit {
             report.reason = .loadsLong(over: policy.loadLimit, result)

@@ -319,7 +319,10 @@ import Testing
         #expect(shard.state == .ready)
     }
 
-    @Test(arguments: [(ProbeResult.refused, Duration.seconds(301) as Duration?), (.failing("timeout"), nil)])
+    @Test(arguments: [
+        (ProbeResult.refused, Duration.seconds(301) as Duration?), (.starting("HTTP 503"), .seconds(301)),
+        (.failing("timeout"), nil),
+    ])
     func `a restarted agent measures a load if it sees its end`(first: ProbeResult, load: Duration?) {
         var shard = ShardDriver()
         shard.take(.adopted(processID: 4711, age: .seconds(300)), .tick, .probed(first))
