@@ -69,6 +69,8 @@ public struct Limits: Hashable, Sendable {
     public static let healing = Duration.seconds(180)
     /// After so many failures on the same nodes, another load there is not spared.
     public static let failuresOnSameNodes = 3
+    /// New connections begin an examination again so many times. Then it runs to its end.
+    public static let examinationRestarts = 3
     /// After so many failed returns, a fallback stays.
     public static let failedReturns = 3
 }

@@ -98,10 +98,13 @@ struct GateRunner: Sendable {
         for group in gates.keys { gates[group]?.round?.take(answer, to: request, from: node) }
     }
 
-    /// A question or its answer may have been lost with the previous stream. The examination then begins again.
+    /// A question or its answer may have been lost with the previous stream. The examination then begins again,
+    /// but only a few times. After that, the node counts as one that does not answer.
     mutating func reconnected(to node: NodeID) {
         for (group, gate) in gates where gate.round?.awaited.contains(node) == true {
+            guard gate.restarts < Limits.examinationRestarts else { continue }
             gates[group]?.round = nil
+            gates[group]?.restarts += 1
         }
     }
 
@@ -168,6 +171,7 @@ struct GateRunner: Sendable {
         gate.sglang = group.nodes.compactMap { examination.software[$0]?.version }.first
         gate.transfer = Self.strictestTransferRule(of: group, in: examination)
         gate.round = nil
+        gate.restarts = 0
         gate.findings = Array(findings.prefix(Self.findingsLimit))
         gate.foundAt = cluster.now
         gate.examinations += 1

@@ -31,6 +31,8 @@ struct LaunchGate: Equatable, Sendable {
     let subject: Subject
     /// The examination under way.
     var round: GateRound?
+    /// How often it has begun again.
+    var restarts = 0
     /// The findings of the last examination. Nil before the first one ends.
     var findings: [GateFinding]?
     /// The version of SGLang on the nodes. Nil if the group does not run SGLang.

@@ -40,6 +40,18 @@ import WireProtocol
         return cluster
     }
 
+    @Test func `an examination ends although a connection breaks again and again`() throws {
+        var cluster = try cluster(obstructed: nil)
+        cluster.simulation.configuration.slowExaminationChance = 1
+        cluster.wait { $0.leader != nil }
+        let (leader, follower) = (try #require(cluster.leader), cluster.follower)
+        for _ in 1...600 {
+            cluster.simulation.give(.streamOpened(cluster.simulation.nodes[follower].node), to: leader)
+            cluster.pass(.milliseconds(100))
+        }
+        #expect(["prefill-0", "decode-0"].allSatisfy { !cluster.processes(of: $0).isEmpty }, "\(cluster.story)")
+    }
+
     @Test func `groups start on nodes without launch obstacles`() throws {
         var cluster = try cluster(obstructed: nil)
         cluster.settle()
