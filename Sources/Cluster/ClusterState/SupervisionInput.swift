@@ -27,7 +27,7 @@ extension ReplicatedState {
         return view
     }
 
-    /// Whether a group of another role waits for a silent node. A group that still runs after twice its `patience`
+    /// Whether a group of another role waits for a silent node. A group that still runs after `consequences`
     /// works without the agent of that node, so it no longer counts.
     public func isPartnerSilent(of instance: Instance, _ absences: [NodeID: Absence]) -> Bool {
         guard instance.role.isEngine else { return false }
@@ -36,7 +36,7 @@ extension ReplicatedState {
             return running.contains { other in
                 let isPartner = other.role != instance.role && other.role != .router
                 guard isPartner, other.has(node) else { return false }
-                return absence.duration < limits(of: other.name).patience * 2
+                return absence.duration < limits(of: other.name).consequences
             }
         }
     }

@@ -18,6 +18,8 @@ public struct Limits: Hashable, Sendable {
 
     /// A node is silent. Then its group ends, and its rank moves.
     public var patience: Duration { max(timing.stableView, quarterLoad) }
+    /// A node is out of reach. Then it no longer explains the failures of other ranks and groups.
+    public var consequences: Duration { patience * 2 }
     /// An engine hangs, and nothing in it works. Then it ends.
     public var hang: Duration { max(timing.unresponsiveAfter, quarterLoad) }
     /// An engine gives no token, and may still work. Then it ends.
@@ -35,8 +37,9 @@ public struct Limits: Hashable, Sendable {
 
     // MARK: - Limits that follow from the settings
 
-    /// A change serves, but is not seen to be steady. Then it fails with its next failed test. If the leader cannot
-    /// see whether it is steady, it counts as good.
+    /// A change serves with all its groups, but not steadily. Then it fails with its next error or wrong text.
+    public var unsteadyTrial: Duration { timing.settleAfter * 2 }
+    /// A change has not failed in its trial. Then it is good.
     public var trial: Duration { timing.settleAfter * 3 }
     /// The processes of an ended generation stay. Then their node is left. Rank 0 and the other ranks get `stopGrace`
     /// one after the other.

@@ -24,12 +24,14 @@ public struct TimedWait: Codable, Hashable, Sendable {
         case blocked, blamed
         /// A node has not reported the end of a generation.
         case report
+        /// A change on trial has served with all its groups.
+        case trial
         case firstPlan
     }
 
     public let kind: Kind
     public let group: GroupName?
-    /// The generation, or for the launch gate the revision.
+    /// The generation, or for the launch gate and a trial the revision.
     public let number: UInt64
     public let node: NodeID?
     /// For `stall`: a fingerprint of the progress.

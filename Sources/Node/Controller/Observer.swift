@@ -38,7 +38,7 @@ struct Observer: Sendable {
         var seen = reader.nodes
         if !hasObserved { stopwatch = cluster.state.stopwatch(at: cluster.now, cluster.stamp.time) }
         hasObserved = true
-        seen.timeAbsences(&stopwatch, at: cluster.now)
+        seen.time(cluster.state, &stopwatch, at: cluster.now)
         if cluster.state.plan == nil { seen.unplannedFor = stopwatch.elapsed(TimedWait(.firstPlan), at: cluster.now) }
         judgeInstances(reader, canary, seen.absences, steps: &steps)
         seen.lingering = timeLingering(cluster)

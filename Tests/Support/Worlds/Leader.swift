@@ -40,7 +40,7 @@ struct Leader {
             guard noticedAt <= world.now else { continue }
             seen.absences[node] = Absence(for: world.now - noticedAt, hostAnswers: absence.kind == .agentDown)
         }
-        seen.timeAbsences(&stopwatch, at: world.instant)
+        seen.time(world.state, &stopwatch, at: world.instant)
         let views = world.state.running.map { ($0, view(of: $0, world, seen)) }
         tester.test(views, in: world)
         if tester.isInDoubt { look(at: world.now + Tester.interval) }

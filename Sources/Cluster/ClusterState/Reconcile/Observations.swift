@@ -38,6 +38,8 @@ public struct Observations: Sendable {
     public var leadsFor = Duration.forever
     /// How long the cluster has waited for its first plan.
     public var unplannedFor = Duration.forever
+    /// How long ago the change on trial has first served with all its groups. Zero before that.
+    public var trialFor = Duration.zero
     /// Whether users have sent no request in the last minute.
     public var isIdle = false
     /// The shards of ended instances that still exist, and how long they have had nothing left to do.
@@ -47,8 +49,11 @@ public struct Observations: Sendable {
 
     public init(members: [ConfiguredNode]) { self.members = members }
 
-    /// Lets each absence count from its agreed start.
-    public mutating func timeAbsences(_ stopwatch: inout Stopwatch, at now: Instant) {
+    /// Lets the trial and each absence count from their agreed starts.
+    public mutating func time(_ state: ReplicatedState, _ stopwatch: inout Stopwatch, at now: Instant) {
+        if state.hasTrial, state.provenRevision == state.revision {
+            trialFor = stopwatch.elapsed(TimedWait(.trial, nil, state.revision), at: now)
+        }
         for (node, absence) in absences {
             let since = stopwatch.since(TimedWait(.absence, on: node), orFrom: now + (.zero - absence.duration))
             absences[node] = Absence(for: now - since, hostAnswers: absence.hostAnswers)

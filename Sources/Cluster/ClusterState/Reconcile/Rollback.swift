@@ -33,12 +33,12 @@ struct Rollback: Rules {
         return !instance.isPending || state.record(of: instance.name).isFailing
     }
 
-    /// The trial has a deadline, because the leader sees no steady service while an agent is away.
+    /// The trial has a deadline, because short stalls or an absent agent may hide steady service for ever.
     private func hasPassedTrial(_ instance: Instance) -> Bool {
         let verdict = seen[instance].verdict
         guard hasAnswered(instance), verdict.isHealthy else { return false }
-        if let time = verdict.steadyFor { return situation.hasPassed(timing.settleAfter, time) }
-        return situation.hasPassed(Limits(timing).trial, timeInStage(instance))
+        if let time = verdict.steadyFor, situation.hasPassed(timing.settleAfter, time) { return true }
+        return situation.hasPassed(Limits(timing).trial, timeOnTrial(instance))
     }
 
     func rollBack(_ next: inout ReplicatedState) {
@@ -63,7 +63,8 @@ struct Rollback: Rules {
     /// The last failure of a group, if it shows that the change is bad.
     private func failure(of group: Assignment) -> Evidence? {
         let record = state.record(of: group.name)
-        guard record.ends.trialFailures > 0, let cause = record.failureOfLatest?.cause, cause.isFailure,
+        let mayBeDueToChange = record.ends.trialFailures > 0 || (record.isGivenUp && state.isOnTrial(group))
+        guard mayBeDueToChange, let cause = record.failureOfLatest?.cause, cause.isFailure,
             let failed = state.instance(record.id), let attempts = attempts(of: failed, after: cause)
         else { return nil }
         return record.isGivenUp || record.ends.trialFailures >= attempts ? (record.id, cause.reason) : nil
@@ -104,7 +105,10 @@ struct Rollback: Rules {
         let hasOwnFault = record.failedBeforeChange && hasHealthyPeer(group.name)
         if isPeerLaunched || hasOwnFault { return false }
         if isBlockedTooLong(group) { return true }
-        return !state.isServing && seen[group.name].gate.obstacles.contains(where: \.isAboutWeightsOrVersions)
+        // A launch shows that the weights were there. After a boot, they may be mounted late.
+        let wasLaunched = state.latest(of: group.name)?.revision == state.revision
+        return !state.isServing && !wasLaunched
+            && seen[group.name].gate.obstacles.contains(where: \.isAboutWeightsOrVersions)
     }
 }
 

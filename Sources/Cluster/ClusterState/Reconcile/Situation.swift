@@ -105,6 +105,11 @@ extension Rules {
     /// How long an instance has been in its stage.
     func timeInStage(_ instance: Instance) -> Duration { stamp.time - (instance.stageSince ?? stamp.time) }
 
+    /// How long an instance has served since its revision has done so with all groups.
+    func timeOnTrial(_ instance: Instance) -> Duration {
+        state.hasTrial ? min(seen.trialFor, timeInStage(instance)) : timeInStage(instance)
+    }
+
     /// The plan that would follow from a change of the state.
     func plan(afterChange change: (inout ReplicatedState) -> Void) -> Plan {
         var changed = state

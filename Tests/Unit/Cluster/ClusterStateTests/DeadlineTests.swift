@@ -2,6 +2,7 @@
 
 import Base
 import CBOR
+import Doctor
 import Planning
 import Profiles
 import Supervision
@@ -50,33 +51,81 @@ import Testing
     }
 
     @Test func `a trial ends although an agent is away`() throws {
-        var world = try withSpare.world()
-        world.client.acceptsInterruption = true
-        world.give(try #require(Change.lastRole.order(in: world, Strategy())))
-        world.run(for: .seconds(540))
-        try #require(world.state.hasTrial && world.client.isServed)
-        let decode = try #require(world.state.current(of: Role.decode.group(0)))
+        var (world, decode) = try worldOnTrial()
         world.inject(.stopAgent(decode.nodes[1], for: .forever))
         world.run(for: .seconds(900))
         #expect(!world.state.hasTrial && world.state.revision == 2, "\(world.story)")
     }
 
-    @Test func `a trial fails with the first wrong answer after its deadline`() throws {
+    /// A change of decode has just begun to serve.
+    private func worldOnTrial() throws -> (World, decode: Instance) {
         var world = try withSpare.world()
         world.client.acceptsInterruption = true
         world.give(try #require(Change.lastRole.order(in: world, Strategy())))
         world.run(for: .seconds(540))
-        let id = world.state.record(of: Role.decode.group(0)).id
+        try #require(world.state.hasTrial && world.client.isServed)
+        return (world, try #require(world.state.current(of: Role.decode.group(0))))
+    }
+
+    /// The state after the decision that follows from a changed observation, `seconds` from now.
+    private func state(of world: World, after seconds: Int = 0, _ change: (inout Observations) -> Void)
+        -> ReplicatedState
+    {
         var leader = world.leader
         var seen = leader.observe(world)
-        let finding = CanaryFinding(route: [id.group], .wrongText("no", expected: []), .alone, since: world.stamp.wall)
-        seen.instances[id]?.verdict = .failing(finding)
-        func runs(afterSeconds seconds: Int) -> Bool {
-            var reconciler = Reconciler()
-            let stamp = Stamp(world.stamp.wall, time: world.stamp.time + .seconds(seconds))
-            return (reconciler.reconcile(world.state, seen, at: stamp).next ?? world.state).current(of: id.group) != nil
+        change(&seen)
+        var reconciler = Reconciler()
+        let stamp = Stamp(world.stamp.wall, time: world.stamp.time + .seconds(seconds))
+        return reconciler.reconcile(world.state, seen, at: stamp).next ?? world.state
+    }
+
+    @Test(arguments: [(60, true), (500, true), (700, false)])
+    func `a wrong answer ends a trial at once only late after the rollout`(seconds: Int, runs: Bool) throws {
+        let (world, decode) = try worldOnTrial()
+        let finding = CanaryFinding(
+            route: [decode.name], .wrongText("no", expected: []), .alone, since: world.stamp.wall)
+        let next = state(of: world, after: 3600) {
+            $0.trialFor = .seconds(seconds)
+            $0.instances[decode.id]?.verdict = .failing(finding)
         }
-        #expect(runs(afterSeconds: 600) && !runs(afterSeconds: 900))
+        #expect(next.instance(decode.id)?.isRunning == runs)
+    }
+
+    @Test func `a trial ends although the engine stalls again and again`() throws {
+        var (world, decode) = try worldOnTrial()
+        for _ in 1...6 {
+            world.inject(.stall(decode.nodes[0], for: .seconds(40)))
+            world.run(for: .seconds(180))
+        }
+        #expect(!world.state.hasTrial && world.state.revision == 2, "\(world.story)")
+    }
+
+    @Test(arguments: [
+        (Role.decode, 3, 0), (.prefill, 3, 0), (.decode, 3600, 1),
+    ])
+    func `a crash says nothing about a change if a node has just gone`(role: Role, seconds: Int, counts: Int) throws {
+        let (world, decode) = try worldOnTrial()
+        let gone = try #require(world.state.current(of: role.group(0))).nodes[1]
+        let crash = RankProblem(RankPlace(.master, on: decode.nodes[0]), .exited, .exited(.code(1)))
+        let next = state(of: world) {
+            $0.absences[gone] = Absence(for: .seconds(seconds), hostAnswers: role == .decode)
+            $0.instances[decode.id]?.verdict = .failed(EndCause(.rankFailed(crash)), at: nil)
+        }
+        let ends = next.record(of: decode.name).ends
+        #expect(ends.failures == 1 && ends.trialFailures == counts)
+    }
+
+    @Test func `weights that are mounted late after a power cut roll back no change`() throws {
+        var (world, decode) = try worldOnTrial()
+        world.inject(.powerCut)
+        var idle = world
+        world.run(for: .seconds(300)) { step in
+            if step.state.running.allSatisfy({ !$0.role.isEngine }) { idle = step }
+        }
+        try #require(idle.state.current(of: decode.name) == nil)
+        let missing = GateFinding(.blocks, .weights, node: decode.nodes[0], evidence: "no weights")
+        let next = state(of: idle) { $0.groups[decode.name]?.gate = .examined(Gate.Examination(obstacles: [missing])) }
+        #expect(next.revision == 2)
     }
 
     @Test(arguments: [true, false]) func `an ejection ends with the first test after its deadline`(passes: Bool) throws
