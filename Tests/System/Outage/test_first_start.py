@@ -2,14 +2,14 @@
 
 import json
 import os
-import pathlib
-import tempfile
 import time
 import unittest
 
 from lab import Client, isolate, poll, wait_for
+from lab.cluster import Cluster
 from lab.commands import PROGRAM, run, write
 from lab.engines import Rehearsal
+from lab.network import Network
 from lab.service import Service
 from lab.steps import Steps
 
@@ -81,11 +81,13 @@ class FirstStartTests(unittest.TestCase):
                 self.assertEqual("tiny does not fit SGLang" in done.stderr, warns, done.stderr)
 
     def test_init_writes_no_file_if_no_profile_fits(self):
-        with tempfile.TemporaryDirectory() as directory:
-            write(pathlib.Path(directory, "python3"), "#!/bin/sh\necho 0.5.16\n", 0o755)
-            done = run("env", f"PATH={directory}:{os.environ['PATH']}", PROGRAM, "init", "a=127.0.0.1", "--ssh",
-                       "false", "--model", "/GLM-5.2-w4a8", "--output", f"{directory}/agent.yaml", check=False)
-            self.assertEqual((done.returncode, os.listdir(directory)), (2, ["python3"]), done.stderr)
+        with Cluster(Network(1)) as cluster:
+            node = cluster[1]
+            write(node.home / "python3", "#!/bin/sh\necho 0.5.16\n", 0o755)
+            done = run(*node.inside(
+                "env", f"PATH={node.home}:{os.environ['PATH']}", PROGRAM, "init", f"a={node.address}", "--ssh", "false",
+                "--model", "/GLM-5.2-w4a8", "--output", node.file), check=False)
+            self.assertEqual((done.returncode, node.file.exists()), (2, False), done.stderr)
             self.assertIn("fits the installed SGLang", done.stderr)
             self.assertIn("needs SGLang 0.5.22", done.stdout)
 
