@@ -22,7 +22,7 @@ struct AbsenceJudge: Hashable, Sendable {
     private var probe = MasterProbe()
     /// Since when the host of a rank is silent. Nil unless the generation has served.
     private var hostSilentSince: Instant?
-    /// When this leader first saw an absent node. The wait may be older, but the host needs a moment to answer.
+    /// When this leader first saw an absent node.
     private var noticedAt: Instant?
 
     /// Whether only agents are gone, and the engine accepts connections. A busy engine fails its probes too.
@@ -47,6 +47,11 @@ struct AbsenceJudge: Hashable, Sendable {
         hostSilentSince.track(round.view.hasLoaded && !round.silent.isEmpty, at: round.now)
     }
 
+    /// A new leader gives the host and the engine a moment to answer, however old the wait is.
+    private func firstAnswerDue(_ round: GroupRound) -> Instant? {
+        noticedAt.map { $0 + min(RankView.hostAnswerLifetime, round.policy.stableView) }
+    }
+
     // MARK: - Rank 0 reports that it is ready
 
     mutating func decide(byReport report: ShardReport, _ round: inout GroupRound) -> GroupDecision {
@@ -65,11 +70,11 @@ struct AbsenceJudge: Hashable, Sendable {
         let isConfirmed = hasAnsweredDespiteSilence || isReportNew
         if report.isHealthy, isConfirmed { return nil }
 
-        let limit =
-            round.since(.silence, orFrom: lostAt.notBefore(probe.answeredAt)).notBefore(probe.answeredAt)
-            + round.patience
-        let isOverdue = !round.waits(until: limit)
-        if isOverdue, probe.hasFailed, !report.isHealthy {
+        let since = round.since(.silence, orFrom: lostAt.notBefore(probe.answeredAt)).notBefore(probe.answeredAt)
+        var limit = since + round.patience
+        // Leaders may change faster than the probe of a stuck engine ends.
+        if !probe.hasFailed { limit = max(limit, since + round.policy.probeLimit).notBefore(firstAnswerDue(round)) }
+        if !round.waits(until: limit), !report.isHealthy {
             return GroupDecision(ending: EndCause(.nodeLost(lost.place)))
         }
         let hasAnyProbeFailed = probe.hasFailed || !report.isHealthy
@@ -102,8 +107,7 @@ struct AbsenceJudge: Hashable, Sendable {
             }
         }
         guard let shortest = waits.min(by: { $0.endsAt < $1.endsAt }) else { return stillServing(round) }
-        let hostAnswerDue = noticedAt.map { $0 + min(RankView.hostAnswerLifetime, round.policy.stableView) }
-        if round.waits(until: shortest.endsAt.notBefore(hostAnswerDue)) {
+        if round.waits(until: shortest.endsAt.notBefore(firstAnswerDue(round))) {
             var decision = waiting(for: shortest.rank, shortest.kind, &round)
             decision.until = shortest.limit
             return decision
@@ -120,7 +124,9 @@ struct AbsenceJudge: Hashable, Sendable {
         let silentSince = suspected.notBefore(lost.absentSince).notBefore(probe.answeredAt)
         var resultDue = (probe.askedAt ?? round.now) + MasterProbe.resultLimit(policy)
         // Leaders may change faster than the probe of a stuck engine ends.
-        if !round.silent.isEmpty { resultDue = min(resultDue, silentSince + round.silenceLimit + policy.probeLimit) }
+        if !round.silent.isEmpty {
+            resultDue = min(resultDue, silentSince + max(round.silenceLimit, policy.probeLimit))
+        }
         let endsAt =
             switch probe.result {
             case _ where mayBeBusy: silentSince + round.patienceWithoutProof

@@ -42,14 +42,18 @@ import Testing
         #expect(group.decide().end?.kind == .nodeLost)
     }
 
-    @Test func `a lost node ends its generation although no leader stays for the result of its probe`() {
+    @Test(arguments: [(0, 5), (1, 2)])
+    func `a lost node ends its generation although no leader stays for the result of its probe`(
+        rank: Int, elections: Int
+    ) {
         var group = GroupDriver.serving()
-        group.lose(0)
+        group.set(0, .ready, reason: .silence)
+        group.lose(rank)
         let ends = (1...10).map { _ in
             group.elect(after: .zero)
             return group.decide().end ?? group.decide(after: .seconds(10)).end
         }
-        #expect(ends.firstIndex { $0?.kind == .nodeLost } == 8)
+        #expect(ends.firstIndex { $0?.kind == .nodeLost } == elections)
     }
 
     @Test func `a new leader probes the engine again before it ends a generation`() {
