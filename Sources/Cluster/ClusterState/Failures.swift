@@ -137,8 +137,8 @@ extension ReplicatedState {
                 record.ends.all.last.map { $0.cause == .failure && time - $0.time < timing.stableView } ?? false
             guard isRecent, let old = instance(record.id) else { continue }
             guard let rank = old.nodes.firstIndex(where: lost.contains) else { continue }
-            // A failure on the lost node itself came before the loss, so it still counts.
-            guard old.nodes[rank] != failure.cause.node else { continue }
+            // A failure on the lost node itself came before the loss, so it still counts, unless a shutdown has caused it.
+            guard old.nodes[rank] != failure.cause.node || failure.cause.reason.mayBeShutdown else { continue }
             let place = RankPlace(NodeRank(rank), on: old.nodes[rank])
             let cause = EndCause(.nodeLost(place), diagnosis: failure.cause.diagnosis)
             update(old.id) { $0.stage = .ended(cause.reason) }
@@ -148,6 +148,8 @@ extension ReplicatedState {
                 $0.lastFailure?.cause = cause
             }
             changeEnds(of: old.name, at: time) { $0.correct(failure.cause, to: cause) }
+            // The end has already counted as a loss of an accused node.
+            if case .accused = failure.cause.reason { continue }
             taint(place.node, losses: losses(of: place.node) + 1, at: time)
         }
     }

@@ -77,6 +77,15 @@ public indirect enum EndReason: Codable, Hashable, Sendable {
         }
     }
 
+    /// Whether a shutdown of the node of `place` would look like this.
+    public var mayBeShutdown: Bool {
+        switch self {
+        case .accused: true
+        case .rankFailed(let problem, _, _): problem.reason?.isEndFromOutside == true
+        default: false
+        }
+    }
+
     /// The rank that failed first, or that an order took from the group.
     public var place: RankPlace? {
         switch self {

@@ -96,3 +96,13 @@ extension Duration {
     /// The duration without its fraction of a second.
     var flooredToSeconds: Duration { .seconds(components.seconds) }
 }
+
+extension ShardReason {
+    /// Whether somebody else has asked the process to end. A shell reports SIGTERM as the code 143.
+    var isEndFromOutside: Bool {
+        switch self {
+        case .stoppedByOther, .exited(.signal(15), _), .exited(.code(143), _): true
+        default: false
+        }
+    }
+}

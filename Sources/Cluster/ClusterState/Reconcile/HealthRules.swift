@@ -127,7 +127,8 @@ struct HealthRules: Rules {
         for (instance, cause, time) in failed.prefix(Self.failuresPerStep) {
             defer { if cause.isFailure { freeNodesOfPeers(of: instance, &next) } }
             guard case .canaryFailed(let place, let finding) = cause.reason else {
-                next.end(instance.id, cause, failedAt: time, mayFollowLoss: mayFollowLoss(instance), stamp)
+                let mayFollowLoss = cause.reason.mayBeShutdown || hasJustLostNode(instance)
+                next.end(instance.id, cause, failedAt: time, mayFollowLoss: mayFollowLoss, stamp)
                 continue
             }
             let diagnosis = cause.diagnosis ?? FailureDiagnosis(.notServing, of: place, at: finding.since)
@@ -148,7 +149,7 @@ struct HealthRules: Rules {
 
     /// Whether a node that an instance needs has just gone out of reach. That includes an agent that has only stopped,
     /// because a shutdown stops the agent before the engine.
-    private func mayFollowLoss(_ instance: Instance) -> Bool {
+    private func hasJustLostNode(_ instance: Instance) -> Bool {
         state.running.contains { other in
             let isPartner = other.role != instance.role && other.role != .router
             guard other.id == instance.id || isPartner else { return false }
@@ -186,6 +187,12 @@ struct HealthRules: Rules {
     }
 
     func improveDiagnoses(_ next: inout ReplicatedState) {
+        // In a shutdown, the host goes silent later than its agent.
+        let silent = seen.absences.filter { node, absence in
+            !absence.hostAnswers && absence.duration < situation.nodes.patience(with: node)
+        }
+        next.blameRecentFailures(on: silent.keys.sorted(), at: stamp.time)
+        guard next == state else { return }
         for record in state.groups {
             if let age = seen[record.name].betterDiagnosis?.age, situation.hasPassed(Self.diagnosisDelay, age) {
                 _ = amend(record.name, &next)

@@ -115,6 +115,20 @@ import Testing
         #expect(ends.failures == 1 && ends.trialFailures == counts)
     }
 
+    @Test(arguments: [(ShardReason.stoppedByOther(.code(0)), 0), (.exited(.signal(15)), 0), (.exited(.code(1)), 1)])
+    func `a shutdown is no failure, although the agent still reports the end`(reason: ShardReason, failures: Int) throws
+    {
+        let (world, decode) = try worldOnTrial()
+        let end = RankProblem(RankPlace(.master, on: decode.nodes[0]), .exited, reason)
+        let ended = state(of: world) { $0.instances[decode.id]?.verdict = .failed(EndCause(.rankFailed(end)), at: nil) }
+        #expect(ended.record(of: decode.name).ends.trialFailures == failures)
+        var seen = Observations(members: world.nodes)
+        seen.absences[decode.nodes[0]] = Absence(for: .seconds(5))
+        var reconciler = Reconciler()
+        let later = reconciler.reconcile(ended, seen, at: world.stamp).next ?? ended
+        #expect(later.record(of: decode.name).failures == failures)
+    }
+
     @Test func `weights that are mounted late after a power cut roll back no change`() throws {
         var (world, decode) = try worldOnTrial()
         world.inject(.powerCut)
