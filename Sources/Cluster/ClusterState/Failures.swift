@@ -137,7 +137,7 @@ extension ReplicatedState {
                 record.ends.all.last.map { $0.cause == .failure && time - $0.time < timing.stableView } ?? false
             guard isRecent, let old = instance(record.id) else { continue }
             guard let rank = old.nodes.firstIndex(where: lost.contains) else { continue }
-            // A failure on the lost node itself came before the loss, so it still counts, unless a shutdown has caused it.
+            // A failure on the lost node itself came before the loss. So it counts, unless a shutdown has caused it.
             guard old.nodes[rank] != failure.cause.node || failure.cause.reason.mayBeShutdown else { continue }
             let place = RankPlace(NodeRank(rank), on: old.nodes[rank])
             let cause = EndCause(.nodeLost(place), diagnosis: failure.cause.diagnosis)
