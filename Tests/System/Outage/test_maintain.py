@@ -130,8 +130,13 @@ class Maintenance(unittest.TestCase):
             lost = self.start()
             self.watch(lambda: "node-2" in self.read("patched") or lost.poll() is not None)
             lost.kill()
+            # A run begins only if it reaches all nodes. So node-2 must not reboot before that.
+            last = self.start()
+            self.watch(lambda: "this continues" in self.read("maintain.log") or last.poll() is not None)
             (self.directory / "node-2.waits").unlink()
-            self.assertIn("the command has run on 6 nodes", self.maintain())
+            self.watch(lambda: last.poll() is not None)
+            self.assertEqual(last.returncode, 0)
+            self.assertIn("the command has run on 6 nodes", self.read("maintain.log"))
 
         # After the failure, the stopped group starts on a node that is not finished.
         self.assertEqual(self.measure("127.0.0.1", procedure, again=["prefill-0"]), [])
