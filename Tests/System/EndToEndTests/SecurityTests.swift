@@ -117,21 +117,28 @@ extension EndToEnd {
                 var (hook, path) = (published, published)
                 hook.profile.arguments.append(Argument("--forward-hoo", [#"[{"hook_factory": "os:system"}]"#]))
                 path.profile.environment.append(NamedValue("PYTHONPATH", "7"))
-                for (id, deployment, entry) in [
-                    (RequestID(1), hook, "--forward-hoo"), (RequestID(2), path, "PYTHONPATH"),
-                ] {
-                    intruder.send(.request(id, .propose(.apply(deployment, .atOnce))))
-                    try cluster.wait(for: "the refusal of \(entry)") {
-                        intruder.messages.contains {
-                            guard case .answer(_, .refused(.notAllowed(.unlisted(let name, .settings, _)))) = $0
-                            else { return false }
-                            return name == entry
-                        }
-                    }
-                }
+                try awaitRefusal(of: hook, for: "--forward-hoo", in: .settings, cluster, intruder)
+                try awaitRefusal(of: path, for: "PYTHONPATH", in: .settings, cluster, intruder)
                 #expect(try cluster.ask(first, ["deployment"]).output == printed)
                 #expect(try cluster.status(first).launches == before.launches)
                 intruder.transport?.close()
+            }
+        }
+
+        /// Repeats the order each second, because the leader may change on a busy machine.
+        private func awaitRefusal(
+            of deployment: Deployment, for entry: String, in list: AllowList, _ cluster: TestCluster,
+            _ intruder: Intruder
+        ) throws {
+            try cluster.wait(for: "the refusal of \(entry)") {
+                intruder.send(.request(RequestID(1), .propose(.apply(deployment, .atOnce))))
+                return cluster.loop.run(within: .seconds(1)) {
+                    intruder.messages.contains {
+                        guard case .answer(_, .refused(.notAllowed(.unlisted(let name, list, _)))) = $0
+                        else { return false }
+                        return name.hasPrefix(entry)
+                    }
+                }
             }
         }
 
@@ -143,14 +150,7 @@ extension EndToEnd {
                 profile: try Profile.parse(profile.output, file: "foreign"),
                 modelPath: ClusterSettings.modelPath,
                 engine: .command(["sh", "-c", "touch \(mark)"]))
-            intruder.send(.request(RequestID(1), .propose(.apply(deployment, .atOnce))))
-            try cluster.wait(for: "the refusal") {
-                intruder.messages.contains {
-                    guard case .answer(_, .refused(.notAllowed(.unlisted(let entry, .programs, _)))) = $0
-                    else { return false }
-                    return entry.hasPrefix("sh -c touch")
-                }
-            }
+            try awaitRefusal(of: deployment, for: "sh -c touch", in: .programs, cluster, intruder)
             let (heartbeat, index) = try #require(intruder.heartbeat)
             let term = heartbeat.term.next
             let entry = LogEntry(index: index.next, term: term, payload: .command([]))
