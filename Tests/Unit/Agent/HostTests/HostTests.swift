@@ -69,6 +69,19 @@ struct HostTests {
         #expect(!identity.send(signal: SIGTERM))
     }
 
+    @Test func `the age of a process counts from its start`() throws {
+        let loop = try Loop()
+        let before = ContinuousClock.now
+        var exit: ChildExit?
+        let child = try ChildProcess(loop, ChildSpecification(executable: "sleep", arguments: ["1000"])) { exit = $0 }
+        let identity = try #require(ProcessIdentity(of: child.pid))
+        #expect(loop.run(within: timeout) { identity.age > .milliseconds(100) })
+        // The kernel counts the start in ticks of 10 ms.
+        #expect(identity.age <= ContinuousClock.now - before + .milliseconds(20))
+        identity.send(signal: SIGTERM)
+        #expect(loop.run(within: timeout) { exit != nil })
+    }
+
     @Test func `process names with parentheses and spaces are parsed`() throws {
         let loop = try Loop()
         var directory = Array("/tmp/glm-host-XXXXXX".utf8CString)
