@@ -19,8 +19,8 @@ extension Invariants {
         if isInterruptionAccepted, strategies.contains(where: { $0.mayInterrupt || $0.isAtOnce }) {
             return
         }
-        // The return from a fallback needs its nodes and its routers.
-        let fallbacks = new.deployment?.fallbacks ?? []
+        // The leader's own return from a fallback needs its nodes and its routers.
+        let fallbacks = new.isPlannedReturn ? new.deployment?.fallbacks ?? [] : []
         for withdrawn in step where !fallbacks.contains(where: { $0 == new.profile(of: withdrawn) }) {
             switch withdrawn.retirement?.reason {
             case .deploymentChanged, .restarted, .drained:
