@@ -33,6 +33,11 @@ struct AbsenceJudge: Hashable, Sendable {
         return answeredAt >= hostSilentSince
     }
 
+    /// An answer ends the agreed wait, so the next leader knows of it too.
+    private func hasJustAnswered(_ round: GroupRound) -> Bool {
+        probe.answeredAt.map { round.now - $0 < round.policy.stableView } ?? false
+    }
+
     mutating func masterProbed(_ result: ProbeResult, at now: Instant) {
         probe.record(result, at: now)
     }
@@ -70,12 +75,14 @@ struct AbsenceJudge: Hashable, Sendable {
         let isConfirmed = hasAnsweredDespiteSilence || isReportNew
         if report.isHealthy, isConfirmed { return nil }
 
-        let since = round.since(.silence, orFrom: lostAt.notBefore(probe.answeredAt)).notBefore(probe.answeredAt)
-        var limit = since + round.patience
-        // Leaders may change faster than the probe of a stuck engine ends.
-        if !probe.hasFailed { limit = max(limit, since + round.policy.probeLimit).notBefore(firstAnswerDue(round)) }
-        if !round.waits(until: limit), !report.isHealthy {
-            return GroupDecision(ending: EndCause(.nodeLost(lost.place)))
+        if !hasJustAnswered(round) {
+            let since = round.since(.silence, orFrom: hasAnsweredDespiteSilence ? round.now : lostAt)
+            var limit = since + round.patience
+            // Leaders may change faster than the probe of a stuck engine ends.
+            if !probe.hasFailed { limit = max(limit, since + round.policy.probeLimit).notBefore(firstAnswerDue(round)) }
+            if !round.waits(until: limit), !report.isHealthy {
+                return GroupDecision(ending: EndCause(.nodeLost(lost.place)))
+            }
         }
         let hasAnyProbeFailed = probe.hasFailed || !report.isHealthy
         return waiting(for: lost, hasAnyProbeFailed ? .engineSilent : .probing, &round)
@@ -89,7 +96,7 @@ struct AbsenceJudge: Hashable, Sendable {
         noteAbsence(round)
         // Another node sends the tests now, and they say more than the probe of a busy engine.
         if round.view.health.overrulesProbe, mayBeBusy { probe.countAsAnswered(at: now) }
-        if let answeredAt = probe.answeredAt, now - answeredAt < round.policy.stableView {
+        if hasJustAnswered(round) {
             var decision = stillServing(round)
             decision.probesMaster = probe.beginIfDue(&round)
             return decision

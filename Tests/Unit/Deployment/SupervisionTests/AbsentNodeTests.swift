@@ -208,6 +208,34 @@ import Testing
         #expect(group.decide().answers == .yes)
     }
 
+    @Test(arguments: [0, 1], [1, 10, 19])
+    func `an election ends no busy engine that answers beside a silent host`(lost: Int, electionSeconds: Int) {
+        var group = GroupDriver.serving()
+        group.view.load = .seconds(360)
+        group.set(0, .ready, reason: .silence)
+        group.lose(lost)
+        func wait(seconds: Int) {
+            for _ in 0..<seconds { #expect(group.decide(after: .seconds(1)).end == nil) }
+        }
+        for _ in 1...10 {
+            wait(seconds: 20)
+            group.engineAnswers(.answers)
+        }
+        wait(seconds: electionSeconds)
+        group.elect(after: .seconds(2))
+        wait(seconds: 20)
+    }
+
+    @Test func `one late probe ends no engine that has long served beside a silent host`() {
+        var group = GroupDriver.serving()
+        group.lose(1)
+        _ = group.decide()
+        group.engineAnswers(.answers)
+        #expect(group.decide(after: .seconds(600)).answers == .yes)
+        group.set(0, .ready, reason: .silence)
+        #expect(group.decide().end == nil)
+    }
+
     @Test func `an adopted engine has time to answer, even if another node was absent for long`() {
         var group = GroupDriver.serving()
         group.lose(1)
