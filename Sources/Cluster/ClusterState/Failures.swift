@@ -58,14 +58,14 @@ extension ReplicatedState {
     }
 
     /// Adds an end to the list of its group, unless it was planned.
-    mutating func recordEnd(of old: Instance, _ cause: EndCause, isOnTrial: Bool, at time: LogTime) {
-        if cause.isFailure { return recordFailure(of: old, cause, isOnTrial: isOnTrial, at: time) }
+    mutating func recordEnd(of old: Instance, _ cause: EndCause, at time: LogTime) {
+        if cause.isFailure { return recordFailure(of: old, cause, at: time) }
         guard cause.kind == .nodeLost else { return }
         let hasBooted = if case .nodeLost(_, _, _, hasBooted: true) = cause.reason { true } else { false }
         update(old.name) { $0.ends.add(End(hasBooted ? .boot : .nodeLost, revision: old.revision, at: time)) }
     }
 
-    private mutating func recordFailure(of old: Instance, _ cause: EndCause, isOnTrial: Bool, at time: LogTime) {
+    private mutating func recordFailure(of old: Instance, _ cause: EndCause, at time: LogTime) {
         // A request may end an engine before the leader has seen that it serves.
         let wasReadyUnseen = old.isAdmitted && cause.diagnosis?.context.phase == .ready
         let hadRequests = old.takesTraffic || old.isEjected || wasReadyUnseen
@@ -73,7 +73,7 @@ extension ReplicatedState {
         guard hadRequests || old.revision == revision else { return }
         var end = End(.failure, revision: old.revision, at: time)
         end.isFailedStart = !hadRequests || awaitsFirstAnswer(old)
-        end.isOnTrial = isOnTrial
+        end.isOnTrial = judgesChange(old)
         if old.role.isEngine { end.evidence = NodeEvidence(cause, on: old.nodes, isStart: !hadRequests, at: time) }
         changeEnds(of: old.name, at: time) { $0.add(end) }
     }
@@ -150,7 +150,7 @@ extension ReplicatedState {
             changeEnds(of: old.name, at: time) { $0.correct(failure.cause, to: cause) }
             // The end has already counted as a loss of an accused node.
             if case .accused = failure.cause.reason { continue }
-            taint(place.node, losses: losses(of: place.node) + 1, at: time)
+            noteLoss(of: old, cause.reason, at: time)
         }
     }
 }

@@ -223,11 +223,8 @@ extension ReplicatedState {
 
     // MARK: - Ends
 
-    /// Ends a running instance. `failedAt` is when the failure happened, if known. A failure that `mayFollowLoss` of
-    /// a node says nothing about a change.
-    public mutating func end(
-        _ id: InstanceID, _ cause: EndCause, failedAt: WallTime? = nil, mayFollowLoss: Bool = false, _ stamp: Stamp
-    ) {
+    /// Ends a running instance. `failedAt` is when the failure happened, if known.
+    public mutating func end(_ id: InstanceID, _ cause: EndCause, failedAt: WallTime? = nil, _ stamp: Stamp) {
         guard let old = instance(id), old.isRunning else { return }
         // Only an instance that ends as planned has time for its requests.
         if let retirement = old.retirement, retirement.reason == cause.reason, !retirement.strategy.isAtOnce {
@@ -237,7 +234,7 @@ extension ReplicatedState {
         }
         if old.isCurrent {
             update(id.group) { $0.lastEnd = cause.reason }
-            recordEnd(of: old, cause, isOnTrial: !mayFollowLoss && judgesChange(old), at: stamp.time)
+            recordEnd(of: old, cause, at: stamp.time)
             openRestart(of: old, cause, failedAt: failedAt, stamp)
         }
         // Clients notice the failure of a retired instance too, so it counts as that of its group.
@@ -279,7 +276,7 @@ extension ReplicatedState {
     }
 
     /// Counts the end of an engine against the node whose loss caused it.
-    private mutating func noteLoss(of old: Instance, _ reason: EndReason, at time: LogTime) {
+    mutating func noteLoss(of old: Instance, _ reason: EndReason, at time: LogTime) {
         let node: NodeID? =
             switch reason {
             case .accused(let place, _): place.node

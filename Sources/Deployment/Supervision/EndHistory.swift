@@ -131,6 +131,13 @@ public struct EndHistory: Codable, Hashable, Sendable {
         for index in all.indices { all[index].evidence?.possibleNodes?.removeAll(where: nodes.contains) }
     }
 
+    /// The change on trial has not caused the failures near this time. Failed tests still count.
+    public mutating func excuseFailures(within margin: Duration, of time: LogTime) {
+        for index in all.indices where all[index].evidence?.isTest != true {
+            if max(all[index].time - time, time - all[index].time) < margin { all[index].isOnTrial = false }
+        }
+    }
+
     /// Gives the newest end another cause, if it is the failure `old`.
     public mutating func correct(_ old: EndCause, to new: EndCause) {
         guard var last = all.last, last.isOpenFailure, last.evidence == last.evidence?.with(old) else { return }

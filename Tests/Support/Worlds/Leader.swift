@@ -92,7 +92,7 @@ struct Leader {
         let death = engine.death.flatMap { world.now >= $0.time + Self.noticeTime ? $0 : nil }
         if let death, death.node ?? node == node || engine.hasLostPower && world.leaderReturns > death.time {
             report.state = .exited
-            report.reason = .exited(engine.hasLostPower ? .unknown : .code(1))
+            report.reason = .exited(engine.hasLostPower ? .unknown : engine.exit)
             report.hasBooted = engine.hasLostPower
         } else if shard.rank == .master, engine.loadedAt <= world.now, engine.loadedAt < engine.death?.time ?? .forever
         {

@@ -63,6 +63,7 @@ struct World {
         let startedAt, loadedAt: Duration
         /// When and where it ends by itself. Without a node, all ranks fail together.
         var death: (time: Duration, node: NodeID?)?
+        var exit = ExitStatus.code(1)
         var hasLostPower = false
         /// When it answers no request, although its processes run.
         var hang: Range<Duration>?

@@ -127,8 +127,7 @@ struct HealthRules: Rules {
         for (instance, cause, time) in failed.prefix(Self.failuresPerStep) {
             defer { if cause.isFailure { freeNodesOfPeers(of: instance, &next) } }
             guard case .canaryFailed(let place, let finding) = cause.reason else {
-                let mayFollowLoss = cause.reason.mayBeShutdown || hasJustLostNode(instance)
-                next.end(instance.id, cause, failedAt: time, mayFollowLoss: mayFollowLoss, stamp)
+                next.end(instance.id, cause, failedAt: time, stamp)
                 continue
             }
             let diagnosis = cause.diagnosis ?? FailureDiagnosis(.notServing, of: place, at: finding.since)
@@ -145,17 +144,6 @@ struct HealthRules: Rules {
         guard finding.symptom != .timeout, !finding.isSlow, !hasHealthyPeer(instance.name) else { return false }
         let limit = Limits(timing).unsteadyTrial
         return state.isOnTrial(instance.assignment) && situation.hasPassed(limit, timeOnTrial(instance))
-    }
-
-    /// Whether a node that an instance needs has just gone out of reach. That includes an agent that has only stopped,
-    /// because a shutdown stops the agent before the engine.
-    private func hasJustLostNode(_ instance: Instance) -> Bool {
-        state.running.contains { other in
-            let isPartner = other.role != instance.role && other.role != .router
-            guard other.id == instance.id || isPartner else { return false }
-            let limit = state.limits(of: other.name).consequences
-            return other.nodes.contains { (seen.absences[$0]?.duration ?? .forever) < limit }
-        }
     }
 
     /// If every group of a role keeps failing on the same suspects, each may have one bad node. The scheduler can

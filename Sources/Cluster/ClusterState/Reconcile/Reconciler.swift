@@ -91,6 +91,7 @@ public struct Reconciler: Sendable {
             health.readmit,
             health.recordAnswers,
             health.improveDiagnoses,
+            rollback.excuseFailures,
             unlessPaused(rollback.rollBack),
             taints.expireMaintenance,
             taints.followProcesses,

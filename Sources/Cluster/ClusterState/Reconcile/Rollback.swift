@@ -41,6 +41,24 @@ struct Rollback: Rules {
         return situation.hasPassed(Limits(timing).trial, timeOnTrial(instance))
     }
 
+    /// A failure says nothing about the change if a node of the group or of a partner goes out of reach at about that
+    /// time. A stopped agent counts too, because a shutdown stops the agent and the engine in any order.
+    func excuseFailures(_ next: inout ReplicatedState) {
+        for record in state.groups where record.ends.trialFailures > 0 {
+            // The change itself may end the agents, for example by using all memory.
+            guard record.failures <= timing.restartBudget, let role = record.name.role else { continue }
+            for needed in state.instances {
+                let isPartner = role.isEngine && needed.role != role && needed.role != .router
+                guard needed.name == record.name || isPartner else { continue }
+                let margin = state.limits(of: needed.name).consequences
+                for absence in needed.nodes.compactMap({ seen.absences[$0] }) {
+                    let lostAt = stamp.time + (.zero - absence.duration)
+                    next.update(record.name) { $0.ends.excuseFailures(within: margin, of: lostAt) }
+                }
+            }
+        }
+    }
+
     func rollBack(_ next: inout ReplicatedState) {
         guard state.hasTrial, let plan = state.plan, plan.revision == state.revision else { return }
         if let failed = state.fallback.givenUp, let reason = state.record(of: failed.group).lastFailure?.cause.reason {
@@ -67,7 +85,9 @@ struct Rollback: Rules {
         guard mayBeDueToChange, let cause = record.failureOfLatest?.cause, cause.isFailure,
             let failed = state.instance(record.id), let attempts = attempts(of: failed, after: cause)
         else { return nil }
-        return record.isGivenUp || record.ends.trialFailures >= attempts ? (record.id, cause.reason) : nil
+        // The node may still go out of reach, so such an exit counts only when another failure has followed.
+        let failures = record.ends.trialFailures - (cause.reason.mayBeShutdown ? 1 : 0)
+        return record.isGivenUp || failures >= attempts ? (record.id, cause.reason) : nil
     }
 
     /// How many failures of a group condemn the change. Nil if the group has a fault of its own.

@@ -107,10 +107,13 @@ import Testing
         let (world, decode) = try worldOnTrial()
         let gone = try #require(world.state.current(of: role.group(0))).nodes[1]
         let crash = RankProblem(RankPlace(.master, on: decode.nodes[0]), .exited, .exited(.code(1)))
-        let next = state(of: world) {
-            $0.absences[gone] = Absence(for: .seconds(seconds), hostAnswers: role == .decode)
+        let ended = state(of: world) {
             $0.instances[decode.id]?.verdict = .failed(EndCause(.rankFailed(crash)), at: nil)
         }
+        var seen = Observations(members: world.nodes)
+        seen.absences[gone] = Absence(for: .seconds(seconds), hostAnswers: role == .decode)
+        var reconciler = Reconciler()
+        let next = reconciler.reconcile(ended, seen, at: world.stamp).next ?? ended
         let ends = next.record(of: decode.name).ends
         #expect(ends.failures == 1 && ends.trialFailures == counts)
     }
@@ -121,12 +124,53 @@ import Testing
         let (world, decode) = try worldOnTrial()
         let end = RankProblem(RankPlace(.master, on: decode.nodes[0]), .exited, reason)
         let ended = state(of: world) { $0.instances[decode.id]?.verdict = .failed(EndCause(.rankFailed(end)), at: nil) }
-        #expect(ended.record(of: decode.name).ends.trialFailures == failures)
         var seen = Observations(members: world.nodes)
         seen.absences[decode.nodes[0]] = Absence(for: .seconds(5))
         var reconciler = Reconciler()
         let later = reconciler.reconcile(ended, seen, at: world.stamp).next ?? ended
         #expect(later.record(of: decode.name).failures == failures)
+    }
+
+    @Test(arguments: [nil, 5, 60] as [Int?])
+    func `exits by SIGTERM roll back a change unless their node reboots`(secondsUntilReboot: Int?) throws {
+        var (world, decode) = try worldOnTrial()
+        for _ in 1...3 {
+            let current = try #require(world.state.current(of: decode.name))
+            world.engines[current.id]?.exit = .signal(15)
+            world.inject(.kill(current.nodes[0]))
+            if let secondsUntilReboot {
+                world.later(.seconds(secondsUntilReboot)) { $0.inject(.lose(current.nodes[0], for: .seconds(60))) }
+            }
+            world.run(for: .seconds(600))
+        }
+        #expect(world.state.revision == (secondsUntilReboot == nil ? 3 : 2), "\(world.story)")
+    }
+
+    @Test func `a change that keeps ending an agent with its engine is rolled back`() throws {
+        var (world, decode) = try worldOnTrial()
+        for _ in 1...400 where world.state.hasTrial {
+            if let current = world.state.current(of: decode.name), current.hasPassed {
+                let partner = try #require(world.state.current(of: Role.prefill.group(0)))
+                world.inject(.stopAgent(partner.nodes[1], for: .seconds(5)))
+                world.inject(.kill(current.nodes[0]))
+            }
+            world.run(for: .seconds(30))
+        }
+        #expect(world.state.revision == 3, "\(world.story)")
+    }
+
+    @Test func `a shutdown of a node with an engine and a router is one loss`() throws {
+        let world = try withSpare.world()
+        var state = world.state
+        let node = try #require(state.current.first { $0.role == .router && state.runsEngine(on: $0.nodes[0]) }).nodes[
+            0]
+        for instance in state.current {
+            guard let rank = instance.rank(on: node) else { continue }
+            let end = RankProblem(RankPlace(rank, on: node), .exited, .exited(.signal(15)))
+            state.end(instance.id, EndCause(.rankFailed(end)), world.stamp)
+        }
+        state.notePresence(lost: [node], world.stamp)
+        #expect(state.losses(of: node) == 1)
     }
 
     @Test func `weights that are mounted late after a power cut roll back no change`() throws {
