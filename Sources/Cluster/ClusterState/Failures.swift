@@ -130,15 +130,19 @@ extension ReplicatedState {
     }
 
     /// The other ranks may end before the leader knows that a node is lost. That is no failure of the engine.
-    mutating func blameRecentFailures(on lost: [NodeID], at time: LogTime) {
+    /// `lost` have just gone out of reach. The hosts of `silent` do not answer, however long their agents are gone.
+    mutating func blameRecentFailures(on lost: [NodeID], silent: [NodeID] = [], at time: LogTime) {
         for record in groups where record.failures > 0 {
             guard let failure = record.failureOfLatest, failure.cause.isFailure else { continue }
-            let isRecent =
-                record.ends.all.last.map { $0.cause == .failure && time - $0.time < timing.stableView } ?? false
-            guard isRecent, let old = instance(record.id) else { continue }
-            guard let rank = old.nodes.firstIndex(where: lost.contains) else { continue }
-            // A failure on the lost node itself came before the loss. So it counts, unless a shutdown has caused it.
-            guard old.nodes[rank] != failure.cause.node || failure.cause.reason.mayBeShutdown else { continue }
+            guard let end = record.ends.all.last, end.cause == .failure, let old = instance(record.id) else { continue }
+            let rank = old.nodes.firstIndex { node in
+                guard node == failure.cause.node else {
+                    return lost.contains(node) && time - end.time < timing.stableView
+                }
+                // A failure on the lost node itself came before the loss. So it counts, unless it fits a shutdown.
+                return failure.cause.reason.mayBeShutdown && (lost + silent).contains(node)
+            }
+            guard let rank else { continue }
             let place = RankPlace(NodeRank(rank), on: old.nodes[rank])
             let cause = EndCause(.nodeLost(place), diagnosis: failure.cause.diagnosis)
             update(old.id) { $0.stage = .ended(cause.reason) }

@@ -98,10 +98,11 @@ extension Duration {
 }
 
 extension ShardReason {
-    /// Whether somebody else has asked the process to end. A shell reports SIGTERM as the code 143.
+    /// Whether somebody else has asked the process to end. A shell reports SIGTERM as the code 143. An engine that
+    /// handles it ends with 0.
     var isEndFromOutside: Bool {
         switch self {
-        case .stoppedByOther, .exited(.signal(15), _), .exited(.code(143), _): true
+        case .stoppedByOther, .exited(.signal(15), _), .exited(.code(143), _), .exited(.code(0), _): true
         default: false
         }
     }

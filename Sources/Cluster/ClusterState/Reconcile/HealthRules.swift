@@ -176,10 +176,9 @@ struct HealthRules: Rules {
 
     func improveDiagnoses(_ next: inout ReplicatedState) {
         // In a shutdown, the host goes silent later than its agent.
-        let silent = seen.absences.filter { node, absence in
-            !absence.hostAnswers && absence.duration < situation.nodes.patience(with: node)
-        }
-        next.blameRecentFailures(on: silent.keys.sorted(), at: stamp.time)
+        let silent = seen.absences.filter { !$0.value.hostAnswers }
+        let lost = silent.filter { $0.value.duration < situation.nodes.patience(with: $0.key) }
+        next.blameRecentFailures(on: lost.keys.sorted(), silent: silent.keys.sorted(), at: stamp.time)
         guard next == state else { return }
         for record in state.groups {
             if let age = seen[record.name].betterDiagnosis?.age, situation.hasPassed(Self.diagnosisDelay, age) {

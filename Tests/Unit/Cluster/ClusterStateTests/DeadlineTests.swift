@@ -118,17 +118,19 @@ import Testing
         #expect(ends.failures == 1 && ends.trialFailures == counts)
     }
 
-    @Test(arguments: [(ShardReason.stoppedByOther(.code(0)), 0), (.exited(.signal(15)), 0), (.exited(.code(1)), 1)])
-    func `a shutdown is no failure, although the agent still reports the end`(reason: ShardReason, failures: Int) throws
-    {
+    @Test(
+        arguments: [ShardReason.stoppedByOther(.code(0)), .exited(.signal(15)), .exited(.code(0)), .exited(.code(1))],
+        [5, 200])
+    func `a shutdown is no failure, however long it takes`(reason: ShardReason, seconds: Int) throws {
         let (world, decode) = try worldOnTrial()
         let end = RankProblem(RankPlace(.master, on: decode.nodes[0]), .exited, reason)
         let ended = state(of: world) { $0.instances[decode.id]?.verdict = .failed(EndCause(.rankFailed(end)), at: nil) }
         var seen = Observations(members: world.nodes)
-        seen.absences[decode.nodes[0]] = Absence(for: .seconds(5))
+        seen.absences[decode.nodes[0]] = Absence(for: .seconds(seconds))
         var reconciler = Reconciler()
-        let later = reconciler.reconcile(ended, seen, at: world.stamp).next ?? ended
-        #expect(later.record(of: decode.name).failures == failures)
+        let stamp = Stamp(world.stamp.wall, time: world.stamp.time + .seconds(seconds))
+        let later = reconciler.reconcile(ended, seen, at: stamp).next ?? ended
+        #expect(later.record(of: decode.name).failures == (reason == .exited(.code(1)) ? 1 : 0))
     }
 
     @Test(arguments: [nil, 5, 60] as [Int?])
