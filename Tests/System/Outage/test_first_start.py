@@ -50,7 +50,9 @@ class FirstStartTests(unittest.TestCase):
         with Service(Rehearsal(), "three nodes") as service:
             service.start()
             Steps(service).perform("await-loads 2, wait 1, block prefill-0 decode-0")
-            _, goals = self.observe(service, lambda status: status.get("serving") is False)
+            # `serving` is also false during the load, and then unknown until the tests have failed.
+            _, goals = self.observe(service, lambda status: status.get("serving") is False and any(
+                group["state"] == "degraded" for group in status["groups"]))
             self.judge(goals)
 
     def test_an_engine_that_crashes_at_its_first_test_loads_twice_and_the_fallback_stays(self):
