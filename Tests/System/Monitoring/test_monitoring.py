@@ -210,14 +210,6 @@ class Prometheus(ClusterTest):
         self.break_starts("decode-0")
         with self.raises("GlmNotServing"), self.raises("GlmGroupKeepsFailing", group="decode-0"):
             self.glm("drill", "kill-shard", "decode-0/1", "--yes", "--timeout", "5s", check=False)
-        with self.raises("GlmGroupNeedsOperator", group="decode-0"):
-            # Only a launch that has never served is given up.
-            changed = self.cluster.settings["overrides"] | {
-                "roles": {"decode": {"environment": {"GLM_REHEARSAL_MARK": 1}}}}
-            # A third of it passes before a successor ends.
-            timing = self.cluster.settings["timing"] | {"stable_view": "15s"}
-            self.glm("apply", self.cluster[1].configure(self.directory / "new.yaml", overrides=changed, timing=timing),
-                     "--yes", "--at-once", "--no-wait")
 
         with self.raises("GlmNodeLost", member="node-1"):
             # A new Prometheus must find the nodes without the first address of its configuration.
@@ -233,7 +225,7 @@ class Prometheus(ClusterTest):
             with self.raises(name):
                 for node in nodes:
                     node.end()
-        self.assertEqual(self.fired | {"GlmReduced", "GlmUnverified", "GlmFallbackStays"},
+        self.assertEqual(self.fired | {"GlmReduced", "GlmUnverified", "GlmFallbackStays", "GlmGroupNeedsOperator"},
                          set(re.findall(r"- alert: (\w+)", (SHIPPED / "alerts.yml").read_text())))
 
     def test_nonsense_from_the_first_start_raises_an_alert(self):
@@ -242,6 +234,13 @@ class Prometheus(ClusterTest):
         wait_for("the verdict", lambda: "known answer" in (self.status().get("unverified") or ""))
         self.start_prometheus()
         wait_for("the alert", lambda: self.query('ALERTS{alertname="GlmUnverified"}'))
+
+    def test_a_first_start_that_is_given_up_raises_an_alert(self):
+        self.fired = set()
+        self.cluster.environment["GLM_REHEARSAL_FAULT"] = "crash-at-start/decode"
+        self.start_prometheus()
+        with self.raises("GlmGroupNeedsOperator", group="decode-0"):
+            self.cluster.start()
 
     def test_a_fallback_that_stays_raises_an_alert(self):
         self.fired = set()
