@@ -56,9 +56,11 @@ public struct SchedulerInput: Sendable {
         }
     }
 
-    /// During a pause, only an order takes a rank from its node.
+    /// During a pause, only an order takes a rank from its node. A rank that still runs elsewhere pins nothing,
+    /// because each plan must give it the node again.
     private func isPinned(_ node: NodeID) -> Bool {
-        state.pause != nil && !state.ranks(of: node).isEmpty
+        guard state.pause != nil else { return false }
+        return state.ranks(of: node).contains { state.current(of: $0.group)?.has(node) ?? true }
     }
 
     /// How long the groups of an absent node wait for it before another group ends for them.
