@@ -10,7 +10,11 @@ import Simulation
         do throws(PlainError) {
             let options = try Options(CommandLine.arguments.dropFirst())
             var run = HistoryRun(options)
-            guard await run.holds(try options.scenarios) else { exit(1) }
+            guard await run.holds(try options.scenarios) else {
+                // Other histories still run, and the handlers of `exit` would free what they use.
+                fflush(nil)
+                _exit(1)
+            }
             run.show()
         } catch {
             complain("\(error)\n\n\(Options.help)")
