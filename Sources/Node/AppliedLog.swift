@@ -154,9 +154,14 @@ extension LogEntry {
 
 extension Replica {
     /// The state on a disk, as if every entry there were committed.
-    public init(on disk: DurableState) {
+    public init(on disk: DurableState) { self.init(Self.store(on: disk)) }
+
+    /// Only the roster of that state.
+    public static func roster(on disk: DurableState) -> Roster { roster(in: store(on: disk)) }
+
+    private static func store(on disk: DurableState) -> StateStore {
         var store = disk.snapshot.flatMap { try? StateStore(decoding: $0.state) } ?? StateStore()
         for transaction in disk.entries.compactMap(\.transaction) { store.apply(transaction) }
-        self.init(store)
+        return store
     }
 }

@@ -50,7 +50,7 @@ public struct NodeMachine: Sendable {
             seed: generator.next(), at: now)
         agreed = AppliedLog(restoredIndex: consensus.lastIndex)
         directory = Directory(
-            configuration, agreed, consensus, disk: Replica(on: restored).state.roster,
+            configuration, agreed, consensus, disk: Replica.roster(on: restored),
             incarnation: incarnation,
             seed: membershipSeed, at: now, wall: wall)
         worker = Worker(directory.view)

@@ -24,6 +24,15 @@ public struct Replica: Sendable {
         for write in store.contents { read(write) }
     }
 
+    /// The roster in a store. The other rows are not decoded, because a long history takes time.
+    public static func roster(in store: StateStore) -> Roster {
+        var replica = Replica()
+        for write in store.contents where ["roster", "member/", "departure/"].contains(where: write.key.hasPrefix) {
+            replica.read(write)
+        }
+        return replica.state.roster
+    }
+
     /// - Returns: whether the transaction has taken effect.
     @discardableResult
     public mutating func apply(_ transaction: Transaction) -> Bool {

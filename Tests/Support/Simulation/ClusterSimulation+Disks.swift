@@ -141,7 +141,7 @@ extension ClusterSimulation {
     /// Whether any log has a voter that the newest roster excludes. The roster is read from the disks, because
     /// restarted agents have not applied all commands before there is a leader.
     private func isVoteTakenAway(from voters: Set<[NodeID]>, by disks: [DurableState]) -> Bool {
-        let rosters = disks.map { Replica(on: $0).state.roster }.filter(\.isAgreed)
+        let rosters = disks.map { Replica.roster(on: $0) }.filter(\.isAgreed)
         guard let newest = rosters.max(by: { $0.serial < $1.serial }) else { return false }
         return voters.joined().contains { newest.entry(of: $0)?.mayVote != true }
     }
