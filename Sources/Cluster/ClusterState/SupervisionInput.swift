@@ -30,12 +30,10 @@ extension ReplicatedState {
     /// Whether a group of another role waits for a silent node. A group that still runs after `consequences`
     /// works without the agent of that node, so it no longer counts.
     public func isPartnerSilent(of instance: Instance, _ absences: [NodeID: Absence]) -> Bool {
-        guard instance.role.isEngine else { return false }
-        return absences.contains { node, absence in
+        absences.contains { node, absence in
             guard !absence.hostAnswers else { return false }
             return running.contains { other in
-                let isPartner = other.role != instance.role && other.role != .router
-                guard isPartner, other.has(node) else { return false }
+                guard other.isPartner(of: instance.name), other.has(node) else { return false }
                 return absence.duration < limits(of: other.name).consequences
             }
         }
@@ -54,5 +52,12 @@ extension ReplicatedState {
         let isUntried = lacksTest && isOnTrial(instance.assignment)
         engine.awaitsTest = instance.isPending || instance.isEjected || isUntried
         return engine
+    }
+}
+
+extension Instance {
+    /// Whether that group is an engine, and may need this instance for an answer.
+    func isPartner(of group: GroupName) -> Bool {
+        group.role?.isEngine == true && role != group.role && role != .router
     }
 }

@@ -46,10 +46,8 @@ struct Rollback: Rules {
     func excuseFailures(_ next: inout ReplicatedState) {
         for record in state.groups where record.ends.trialFailures > 0 {
             // The change itself may end the agents, for example by using all memory.
-            guard record.failures <= timing.restartBudget, let role = record.name.role else { continue }
-            for needed in state.instances {
-                let isPartner = role.isEngine && needed.role != role && needed.role != .router
-                guard needed.name == record.name || isPartner else { continue }
+            guard record.failures <= max(timing.restartBudget, Limits.failuresOnSameNodes) else { continue }
+            for needed in state.instances where needed.name == record.name || needed.isPartner(of: record.name) {
                 let margin = state.limits(of: needed.name).consequences
                 for absence in needed.nodes.compactMap({ seen.absences[$0] }) {
                     let lostAt = stamp.time + (.zero - absence.duration)
