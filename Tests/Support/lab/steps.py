@@ -162,6 +162,12 @@ class Steps:
         self._stream = pool.submit(chat, self.service.url, Question(tokens=int(tokens)))
         pool.shutdown(wait=False)
 
+    def await_refusal(self):
+        """The long stream must still run when new requests fail."""
+        wait_for("a chat that fails", lambda: chat(self.service.url, timeout=5).error, self._load_limit, pause=1)
+        if self._stream.done():
+            raise LabError("the long stream has ended before new requests failed")
+
     def await_stream(self):
         if error := self._stream.result().error:
             raise LabError(f"the long stream has failed: {error}")

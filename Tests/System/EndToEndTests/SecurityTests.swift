@@ -136,7 +136,8 @@ extension EndToEnd {
                     intruder.messages.contains {
                         guard case .answer(_, .refused(.notAllowed(.unlisted(let name, list, _)))) = $0
                         else { return false }
-                        return name.hasPrefix(entry)
+                        // A command ends with the path of its mark.
+                        return list == .programs ? name.hasPrefix(entry) : name == entry
                     }
                 }
             }

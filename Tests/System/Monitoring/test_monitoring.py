@@ -210,6 +210,7 @@ class Prometheus(ClusterTest):
         self.break_starts("decode-0")
         with self.raises("GlmNotServing"), self.raises("GlmGroupKeepsFailing", group="decode-0"):
             self.glm("drill", "kill-shard", "decode-0/1", "--yes", "--timeout", "5s", check=False)
+        self.assertEqual(self.query('ALERTS{alertname="GlmGroupNeedsOperator"}'), [])
 
         with self.raises("GlmNodeLost", member="node-1"):
             # A new Prometheus must find the nodes without the first address of its configuration.

@@ -164,8 +164,8 @@ import Testing
     @Test func `a shutdown of a node with an engine and a router is one loss`() throws {
         let world = try withSpare.world()
         var state = world.state
-        let node = try #require(state.current.first { $0.role == .router && state.runsEngine(on: $0.nodes[0]) }).nodes[
-            0]
+        let router = try #require(state.current.first { $0.role == .router && state.runsEngine(on: $0.nodes[0]) })
+        let node = router.nodes[0]
         for instance in state.current {
             guard let rank = instance.rank(on: node) else { continue }
             let end = RankProblem(RankPlace(rank, on: node), .exited, .exited(.signal(15)))
