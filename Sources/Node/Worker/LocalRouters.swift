@@ -81,7 +81,7 @@ struct LocalRouters: NodePart, Sendable {
         }
         let unreachable = unreachableWorkers.map(\.id)
         let kept = candidates.filter { !unreachable.contains($0.id) }
-        let serving = kept.filter { isServing($0) }.map { routerWorker(for: $0) }
+        let serving = kept.filter { mayAdd($0) }.map { routerWorker(for: $0) }
         let gone = staleWorkers(keeping: kept)
         let incompatible = incompatibleURLs(keeping: kept)
 
@@ -132,6 +132,14 @@ struct LocalRouters: NodePart, Sendable {
     private var knowsAllWorkers: Bool {
         guard view.agreed.isCaughtUp, let plan = state.plan else { return false }
         return plan.names.allSatisfy { state.record(of: $0).generation != .none }
+    }
+
+    /// sglang-router 0.3.2 runs ten additions at a time, and tries each for half an hour. So repeated additions of a
+    /// worker that does not answer would block all later changes.
+    private func mayAdd(_ instance: Instance) -> Bool {
+        guard isServing(instance), reach.misses[instance.assignment.http] == nil else { return false }
+        let summary = summary(of: instance)
+        return summary?.answers != .no || summary?.tests?.result == .failing
     }
 
     private func isServing(_ instance: Instance) -> Bool {
