@@ -125,7 +125,7 @@ public struct ClusterSimulation {
         now = max(now, end)
     }
 
-    /// Continues until the condition is true, and checks it every 100 ms.
+    /// Continues until the condition is true, and checks it every 100 ms. After a minute, it checks each second.
     /// - Returns: false if the time limit passed or an invariant was broken before.
     @discardableResult
     mutating func advance(upTo limit: Duration, until isSo: (ClusterSimulation) -> Bool) -> Bool {
@@ -133,7 +133,7 @@ public struct ClusterSimulation {
         while invariants.violation == nil {
             if isSo(self) { return true }
             guard now < end else { return false }
-            advance(to: now + .milliseconds(100))
+            advance(to: now + .milliseconds(limit - (end - now) < .seconds(60) ? 100 : 1000))
         }
         return false
     }
