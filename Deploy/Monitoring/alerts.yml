@@ -24,8 +24,16 @@ groups:
         for: 10s
         labels: {severity: warning}
         annotations:
-          summary: Cluster {{ $labels.cluster }} serves with fewer groups than are wanted, or with a fallback.
+          summary: Cluster {{ $labels.cluster }} serves with fewer groups, with a fallback, or only in part.
           description: Run `glm-agent status`. Its first line says what is missing, why, and when it is expected back.
+
+      - alert: GlmRequestsFail
+        expr: max by (cluster) (glm_agent_failed_requests_ratio and on (instance) glm_agent_quorum == 1) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests to cluster {{ $labels.cluster }} fail."
+          description: Run `glm-agent why`. If it names no group, look at the errors of the clients.
 
       - alert: GlmNoLeader
         expr: max by (cluster) (glm_agent_quorum) == 0

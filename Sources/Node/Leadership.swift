@@ -9,8 +9,6 @@ import WireProtocol
 struct Leadership: Sendable {
     /// For this many report intervals, the view of an earlier leader stays valid under a new one.
     private static let viewLifetimeIntervals = 2
-    /// A new leader takes the failed tests from a view of at most this age. An election needs a few seconds.
-    private static let findingLifetime = Duration.seconds(30)
 
     /// Nil while another node leads.
     var controller: Controller?
@@ -32,9 +30,7 @@ struct Leadership: Sendable {
 
     mutating func begin(_ term: Term, seeing view: NodeView) {
         invariant(controller == nil, "a node begins to lead while it has a controller")
-        let isViewRecent = leaderViewAt.map { view.now - $0 <= Self.findingLifetime } ?? false
-        let earlier = isViewRecent ? leaderView.groups : []
-        controller = Controller(view, term: term, after: earlier, handedOverAt: handedOverAt, seed: generator.next())
+        controller = Controller(view, term: term, handedOverAt: handedOverAt, seed: generator.next())
     }
 
     /// This node does not lead. `leaderView.settings` came from the file of the last leader, so they no longer count.

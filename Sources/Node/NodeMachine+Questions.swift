@@ -111,6 +111,14 @@ extension NodeMachine {
 
     // MARK: - Metrics
 
+    /// Whether an engine on this node has passed its tests, and its metrics show no users.
+    public func isIdle(_ shard: ShardID) -> Bool {
+        guard consensus.hasQuorum, state.instance(shard.id)?.hasPassed == true, state.badTime(of: shard.id).isEmpty,
+            case .summary(let metrics) = ownReport.metrics.first(where: { $0.shard == shard })?.reading
+        else { return false }
+        return !metrics.hasUsers
+    }
+
     /// The engines of this node that serve, and its routers. Each has the addresses at which its metrics may be.
     public var metricsSources: [ShardID: [Endpoint]] {
         var sources: [ShardID: [Endpoint]] = [:]

@@ -41,6 +41,9 @@ struct ServiceJudge: NodePart {
         guard answers != .unknown else { return nil }
         guard answers == .yes else { return Service(.notServing, because: cause(of: .notServing)) }
         guard missing.isEmpty else { return Service(.reduced, because: cause(of: .reduced)) }
+        guard state.partlyFailing.isEmpty, state.failedPercent == nil else {
+            return Service(.reduced, because: .failure)
+        }
         // The plan of a fallback stays for a moment after the next revision has come.
         let isEnding = state.plan?.revision != state.revision && state.service.current?.cause == .fallback
         if state.isFallback || isEnding || state.servingFallback != nil {

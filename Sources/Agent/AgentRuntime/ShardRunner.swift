@@ -168,7 +168,7 @@ final class ShardRunner {
             self?.queue.compute({ ServingWork.observe(root) }) { observation in
                 guard let self, self.workTimers.removeValue(forKey: shard) != nil else { return }
                 var work = known
-                let hasWorked = work.saw(observation, after: time)
+                let hasWorked = work.saw(observation, after: time, isIdle: self.driver.machine.isIdle(shard))
                 self.watchWork(of: shard, below: root, work, after: Self.workInterval)
                 if hasWorked { self.driver.give(.shard(shard, .worked)) }
             }

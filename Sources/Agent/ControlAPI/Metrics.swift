@@ -67,6 +67,9 @@ struct Metrics {
                 "expected_timestamp_seconds", "When the service or its capacity is expected back.",
                 Double(time.millisecondsSinceEpoch) / 1000)
         }
+        gauge(
+            "failed_requests_ratio", "The share of recent requests that have failed; 0 if they are few.",
+            Double(service.failedPercent ?? 0) / 100)
         if let count = service.failedRequests {
             gauge("failed_requests", "The requests that have failed or were aborted.", Double(count))
         }

@@ -37,6 +37,7 @@ public struct ProblemsAnswer: Codable, Sendable {
                 Problem(severity: .warning, nodes: maintenance.drained, title: title, sentences: [maintenance.text]))
         }
         all += Problem.ofCluster(status)
+        all += status.service.failedPercent.map { [Problem(failedPercent: $0)] } ?? []
         let lacksEngine = status.groups.contains { $0.availability.serving == false }
         // If the whole deployment is stopped, the problem of the cluster explains all groups.
         for group in status.allGroups where status.wanted != .stopped && !group.isHandingOver {
@@ -50,6 +51,7 @@ public struct ProblemsAnswer: Codable, Sendable {
             if group.role == .router, group.state == .degraded, lacksEngine {
                 problem.severity = .warning
             }
+            if status.service.partlyFailing?.contains(group.name) == true { problem.severity = .error }
             if group.tests == .failing {
                 problem.sentences += [
                     "No test has ever been answered, so the tests restart nothing.",
@@ -123,6 +125,16 @@ extension Problem {
         }
     }
 
+    fileprivate init(failedPercent: Int) {
+        self.init(
+            severity: .warning, title: "Requests fail",
+            sentences: [
+                "By the counters of the routers and engines, \(ServiceStatus.text(failedPercent: failedPercent)).",
+                "The agent tests more often now. It restarts a group only if its tests fail too.",
+                "What to do: look at the errors of the clients, and at `glm-agent logs`.",
+            ])
+    }
+
     fileprivate static func ofCluster(_ status: ClusterStatus) -> [Problem] {
         // The reasons of the status begin with those that concern the whole cluster.
         func problem(_ severity: Severity, _ title: String) -> [Problem] {
@@ -153,16 +165,6 @@ extension Problem {
     }
 
     fileprivate static func ofTests(_ group: ClusterStatus.Group) -> Problem? {
-        if let delay = group.delay, delay != .saturated {
-            return Problem(
-                severity: .warning, group: group.name, title: delay.text(of: [group.name]),
-                sentences: [
-                    """
-                    The engine may still work. \
-                    It restarts if it gives no token for one load, and for at least five minutes.
-                    """
-                ])
-        }
         guard let why = group.unverified else { return nil }
         guard group.tests == .unverified else {
             return Problem(severity: .warning, group: group.name, title: why, sentences: [])

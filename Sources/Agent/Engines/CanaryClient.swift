@@ -58,6 +58,7 @@ public final class CanaryClient {
     /// Makes one call. The completion is called after this function has returned, unless another call about the route
     /// comes first.
     public func send(_ call: CanaryCall, to addresses: Addresses, completion: @escaping (CanaryAnswer) -> Void) {
+        guard call.readsOnly != true else { return read(call, addresses, completion: completion) }
         let request = open[call.route].flatMap { $0.number == call.request ? $0 : nil } ?? begin(call, addresses)
         var answer = CanaryAnswer(to: call)
         let engines = call.route.isEntry ? [] : call.route.engines
@@ -93,6 +94,15 @@ public final class CanaryClient {
             }
         }
         request.onReply()
+    }
+
+    private func read(_ call: CanaryCall, _ addresses: Addresses, completion: @escaping (CanaryAnswer) -> Void) {
+        let engines = call.route.engines
+        engines.gather({ readSigns(of: $0, addresses, withOutput: true, completion: $1) }) {
+            var answer = CanaryAnswer(to: call)
+            for (engine, signs) in zip(engines, $0) { answer[engine].signs = signs }
+            completion(answer)
+        }
     }
 
     /// Keeps a request open for the next call about it, if it may still succeed.
@@ -176,15 +186,19 @@ private struct TestRequest: Encodable {
     let bootstrapPort: UInt16?
     let bootstrapRoom: Int64?
     var routedDpRank: Int?
+    /// SGLang shares a cached prefix only among requests with the same key.
+    let extraKey: String?
 
     enum CodingKeys: SparseKey {
         case text, samplingParams, logMetrics, bootstrapHost, bootstrapPort, bootstrapRoom
-        case routedDpRank
+        case routedDpRank, extraKey
     }
 
     init(_ call: CanaryCall, prefix: String, bootstrap: Endpoint?) {
         let question = TestQuestion.all[call.question]
-        text = call.repetitions.map { prefix + question.prompt(repetitions: $0) } ?? question.prompt()
+        let repetitions = call.isLong == true ? TestQuestion.longRepetitions : call.repetitions
+        extraKey = call.isLong == true ? String(UInt64.random(in: 0 ... .max), radix: 16) : nil
+        text = repetitions.map { prefix + question.prompt(repetitions: $0) } ?? question.prompt()
         (bootstrapHost, bootstrapPort) = (bootstrap?.host, bootstrap?.port)
         bootstrapRoom = bootstrap.map { _ in
             Int64.random(in: 1..<1 << 52) * Int64(CanaryCall.slotLimit) + Int64(call.slot % CanaryCall.slotLimit)

@@ -92,8 +92,6 @@ public struct Instance: Hashable, Sendable {
     /// The generation of the store's owner at its launch. Nil if the group shares no store.
     public internal(set) var storeGeneration: Generation?
     public internal(set) var pairing = Pairing()
-    /// How often it was ejected.
-    public internal(set) var ejections = 0
     /// Whether it has given a right answer to a test request.
     public internal(set) var hasPassed = false
 

@@ -138,15 +138,9 @@ extension ReplicatedState {
         note(stamp, .admitted(id))
     }
 
-    /// Keeps `Instance.ejections` from overflowing.
-    private static let ejectionCountLimit = 100
-
     /// An instance has failed its tests, and gets no requests until `admit`.
     mutating func eject(_ id: InstanceID, _ finding: CanaryFinding, _ stamp: Stamp) {
-        update(id) {
-            $0.enter(.ejected(finding), stamp)
-            $0.ejections = min($0.ejections, Self.ejectionCountLimit) + 1
-        }
+        update(id) { $0.enter(.ejected(finding), stamp) }
         note(stamp, .ejected(id, finding))
     }
 

@@ -57,9 +57,11 @@ extension ReplicatedState {
         runningClock.map { $0.wall + (time - $0.time) } ?? time.stored
     }
 
-    /// A leader of 2.1.0 has recorded neither waits nor the starts of stages. So they begin now.
+    /// A leader of 2.1.0 has recorded no waits, no bad times and no starts of stages. So they begin now.
     public mutating func restartWaits(_ stamp: Stamp) {
         waits = []
+        badTimes = []
+        userFailures = nil
         for index in instances.indices where instances[index].hasLoaded { instances[index].stageSince = stamp.time }
     }
 

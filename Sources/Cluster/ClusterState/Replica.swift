@@ -102,6 +102,8 @@ private struct Table: Sendable {
         row("fallback", \.fallback) { counterError(UInt64(truncatingIfNeeded: $0.failedReturns)) },
         row("clock", \.clock),
         list("wait", \.waits, key: { $0.key }),
+        list("bad-time", \.badTimes, key: { $0.key }),
+        row("failed-percent", \.userFailures),
         row("term", \.electedTerm),
         row("leader", \.restartHistory.leader),
         row("present", \.present),

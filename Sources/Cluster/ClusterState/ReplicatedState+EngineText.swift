@@ -10,6 +10,9 @@ extension ReplicatedState {
         var state = self
         state.groups = groups.map(\.withoutEngineText)
         state.instances = instances.map(\.withoutEngineText)
+        for (index, record) in badTimes.enumerated() {
+            state.badTimes[index].value.finding = record.value.finding?.withoutEngineText
+        }
         state.events = events.map(\.withoutEngineText)
         state.restartHistory.records = restartHistory.records.map(\.withoutEngineText)
         state.revisions = revisions.map { revision in

@@ -26,6 +26,9 @@ public struct ReplicatedState: Hashable, Sendable {
     public internal(set) var clock: LogClock?
     /// Sorted by key.
     public internal(set) var waits: [WaitStart] = []
+    /// Sorted by key.
+    var badTimes: [BadTimeRecord] = []
+    var userFailures: Int?
     public internal(set) var roster = Roster()
     /// The newest term whose leader is known; 0 before the first.
     public internal(set) var electedTerm: UInt64 = 0

@@ -122,7 +122,7 @@ extension ReplicatedState {
             let answers = last.rightAnswers
         else { return nil }
         if last.deployment.modelPath == deployment(ofRevision: number)?.modelPath { return answers }
-        return zip(answers, TestQuestion.all).map { answer, question in answer == question.knownAnswer ? answer : [] }
+        return zip(answers, TestQuestion.knownAnswers).map { answer, known in answer == known ? answer : [] }
     }
 
     /// The newest revision that has served with all its roles. 0 if there is none.

@@ -9,7 +9,7 @@ public struct Service: Hashable, Sendable {
     public enum Level: String, Codable, Hashable, Sendable, CaseIterable {
         /// Every wanted engine group serves.
         case full
-        /// Requests are answered, but an engine group does not serve, or a fallback runs.
+        /// Requests are answered, but some fail, an engine group does not serve, or a fallback runs.
         case reduced
         /// No group of some role serves, or no router.
         case notServing = "not-serving"

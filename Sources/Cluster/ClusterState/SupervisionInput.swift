@@ -16,6 +16,7 @@ extension ReplicatedState {
         view.group = instance.name
         view.generation = instance.generation
         view.hasLoaded = instance.hasLoaded || !instance.role.isEngine
+        view.badTime = badTime(of: instance.id)
         view.takesTraffic = instance.takesTraffic
         view.repeatsRestart = record(of: instance.name).ends.failedTests > 0 && !hasSpare
         // The end of a store ends the engines that use it.
@@ -27,22 +28,13 @@ extension ReplicatedState {
         return view
     }
 
-    /// Whether a group of another role waits for a silent node. A group that still runs after `consequences`
-    /// works without the agent of that node, so it no longer counts.
-    public func isPartnerSilent(of instance: Instance, _ absences: [NodeID: Absence]) -> Bool {
-        absences.contains { node, absence in
-            guard !absence.hostAnswers else { return false }
-            return running.contains { other in
-                guard other.isPartner(of: instance.name), other.has(node) else { return false }
-                return absence.duration < limits(of: other.name).consequences
-            }
-        }
-    }
-
     /// An instance as the subject of test requests.
     public func canaryEngine(of instance: Instance) -> CanaryEngine {
         let answers = rightAnswers(ofRevision: instance.revision)
         var engine = CanaryEngine(instance.shard(.master))
+        engine.finding = badTime(of: instance.id).finding
+        engine.silentNode = badTime(of: instance.id).silentNode
+        engine.hasPassed = instance.hasPassed
         engine.revision = instance.revision
         engine.rightAnswers = answers ?? []
         engine.hasRandomWeights = deployment(ofRevision: instance.revision)?.policy.hasRandomWeights ?? false
@@ -52,12 +44,5 @@ extension ReplicatedState {
         let isUntried = lacksTest && isOnTrial(instance.assignment)
         engine.awaitsTest = instance.isPending || instance.isEjected || isUntried
         return engine
-    }
-}
-
-extension Instance {
-    /// Whether that group is an engine, and may need this instance for an answer.
-    func isPartner(of group: GroupName) -> Bool {
-        group.role?.isEngine == true && role != group.role && role != .router
     }
 }

@@ -227,7 +227,9 @@ public struct GroupSummary: Hashable, Sendable {
     }
 
     /// Whether the engine answers although a part of the group is out of reach.
-    public var servesDegraded: Bool { condition == .degraded && answers == .yes }
+    public var servesDegraded: Bool {
+        if case .failsTests = reason { false } else { condition == .degraded && answers == .yes }
+    }
 }
 
 /// A request from one node to another.

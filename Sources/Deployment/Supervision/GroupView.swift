@@ -15,8 +15,8 @@ public struct GroupView: Hashable, Sendable {
     public var health = Health.unknown
     /// How long a load of the group takes. Nil if none was measured.
     public var load: Duration?
-    /// Whether a group that it needs for an answer waits for a silent node.
-    public var isPartnerSilent = false
+    /// The agreed value. A leader continues from it.
+    public var badTime = BadTime()
     public var takesTraffic = true
     /// Whether failed tests have restarted the group before, and it has no other nodes to try.
     public var repeatsRestart = false
@@ -24,6 +24,8 @@ public struct GroupView: Hashable, Sendable {
     public var ranks: [RankView]
 
     public init(ranks: [RankView]) { self.ranks = ranks }
+
+    var isEngine: Bool { group?.role?.isEngine == true }
 
     /// The probe of a busy engine fails too. So it counts only if the test requests say nothing.
     var withoutOverruledProbe: GroupView {
@@ -157,6 +159,7 @@ public struct GroupDecision: Hashable, Sendable {
     /// Set if the generation has failed.
     public var end: EndCause?
     public var answers = Answer.no
+    public var badTime = BadTime()
     /// Since when rank 0 is ready. Nil unless it is healthy now.
     public var healthySince: Instant?
     /// How long the group waits at most. Nil if there is no limit.

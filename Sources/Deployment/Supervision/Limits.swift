@@ -37,8 +37,8 @@ public struct Limits: Hashable, Sendable {
 
     // MARK: - Limits that follow from the settings
 
-    /// A change serves with all its groups, but not steadily. Then it fails with its next error or wrong text.
-    public var unsteadyTrial: Duration { timing.settleAfter * 2 }
+    /// An ejected group is slow. Then it ends.
+    public var slowness: Duration { max(timing.unresponsiveAfter, timing.settleAfter) }
     /// A change has not failed in its trial. Then it is good.
     public var trial: Duration { timing.settleAfter * 3 }
     /// The processes of an ended generation stay. Then their node is left. Rank 0 and the other ranks get `stopGrace`

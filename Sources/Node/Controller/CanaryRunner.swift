@@ -14,23 +14,10 @@ struct CanaryRunner: Sendable {
     private static let namedGroupLimit = 8
 
     private(set) var canary = Canary()
-    private(set) var analysis: CanaryAnalysis
+    private(set) var analysis = CanaryAnalysis()
     private(set) var notes: [NodeNote] = []
     /// The `PassShape` of each tested revision. It is kept because `Profile.arguments(of:)` is slow.
     private var shapes: [UInt64: PassShape] = [:]
-
-    /// `earlier` is what the last leader has said. Its findings count from now, so they alone end no group.
-    init(after earlier: [GroupSummary] = []) {
-        var inherited: [ShardID: Health] = [:]
-        for summary in earlier where summary.answers == .no {
-            guard case .failsTests(let finding, _) = summary.reason else { continue }
-            let shard = ShardID(group: summary.group, generation: summary.generation, rank: .master)
-            let hasNeverAnswered = summary.tests?.result == .failing
-            inherited[shard] =
-                hasNeverAnswered ? .neverAnswered(finding) : .failing(finding, for: .zero, provenFor: .zero)
-        }
-        analysis = CanaryAnalysis(inherited: inherited)
-    }
 
     mutating func step(_ cluster: ClusterKnowledge, steps: inout StepQueue) {
         guard let interval = cluster.timing.canaryInterval else {
@@ -44,6 +31,7 @@ struct CanaryRunner: Sendable {
         canary.isPrefillDraining = state.retired.contains {
             $0.role == .prefill && !$0.takesTraffic
         }
+        canary.doUsersFail = state.failedPercent != nil
         canary.watch(
             tested,
             canPair: { prefill, decode in
@@ -110,9 +98,6 @@ struct CanaryRunner: Sendable {
         engine.answersUsers = metrics.contains { $0.shard.rank == .master && $0.hasNewOutput }
         let work = present.compactMap(\.report?.work)
         engine.processWork = work.count == group.ranks.count ? work.reduce(0, &+) : nil
-        if case .ejected(let finding) = instance.stage, let rank = finding.rank, finding.route.last == instance.name {
-            engine.failingRanks = [rank]
-        }
         return engine
     }
 

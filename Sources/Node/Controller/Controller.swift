@@ -1,8 +1,8 @@
 // The controller runs on the leader and decides the next step. It observes, calls `reconcile`, and commits the result,
 // one transaction at a time. Nothing here acts on the world. Nodes act once the change is committed.
 //
-// A controller lives as long as its node leads in one term. The next leader learns from reports, and takes the failed
-// tests from the last view. Data that must survive a change of leader is in the replicated state.
+// A controller lives as long as its node leads in one term. The next leader learns from reports. Data that must
+// survive a change of leader is in the replicated state.
 
 import Base
 import ClusterState
@@ -24,7 +24,7 @@ struct Controller: Sendable {
     private var survey = Survey()
     private var reconciler = Reconciler()
     private var conditions = Conditions()
-    private var canary: CanaryRunner
+    private var canary = CanaryRunner()
     private var service = OutageRecorder()
     private var failures = FailureCount()
     private var idle = IdleWatch()
@@ -40,10 +40,8 @@ struct Controller: Sendable {
     /// Orders and repairs take turns, so that neither can keep the other waiting.
     private var isOrdersTurn = true
 
-    /// `earlier` is what the last leader has said about the groups.
-    init(_ view: NodeView, term: Term, after earlier: [GroupSummary] = [], handedOverAt: Instant? = nil, seed: UInt64) {
+    init(_ view: NodeView, term: Term, handedOverAt: Instant? = nil, seed: UInt64) {
         cluster = ClusterKnowledge(view, term: term)
-        canary = CanaryRunner(after: earlier)
         handover = LeadershipTransfer(handedOverAt: handedOverAt)
         publisher = ViewPublisher(at: view.now)
         generator = SeededGenerator(seed: seed)
@@ -81,7 +79,7 @@ struct Controller: Sendable {
         decisionDue = decision.dueIn.map { cluster.now + $0 }
         gates.examine(for: decision, cluster, conditions: conditions, steps: &steps, using: &generator)
         conditions.update(cluster, decision, seen, observer, gates, steps: &steps)
-        failures.update(cluster)
+        failures.update(cluster, seen)
         let record = service.step(cluster, conditions: conditions)
         if !steps.inFlight.contains(.state), !handover.awaitsNewerLeader(cluster) {
             commit(decision.next, record)
@@ -109,6 +107,7 @@ struct Controller: Sendable {
             next.recordService(record.service, record.capacity, since: record.since, stamp)
         }
         next.countFailedRequests(failures.unrecorded)
+        next.recordHealth(instanceFacts, failedPercent: failures.percent)
         next.recordWaits(observer.lastingWaits, stamp)
         let hasChange = next != cluster.state || isStampDue
         let mayCommitOrder = isOrdersTurn || !hasChange

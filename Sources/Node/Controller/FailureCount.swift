@@ -4,23 +4,40 @@
 import Base
 import ClusterState
 import Profiles
+import Supervision
 import WireProtocol
 
 /// The counters of the shards as they were last added.
 struct FailureCount: Sendable {
-    private static let interval = Duration.seconds(10)
+    private static let interval = MetricsWindow.interval
 
     private var counted: [ShardID: ShardMetrics.Failures] = [:]
     private var due = Instant.zero
     /// The failed requests that are not in the record yet.
     private(set) var unrecorded: UInt64 = 0
+    private var recent = UserFailures()
+    /// See ``UserFailures/percent(requestsPerSecond:)``.
+    private(set) var percent: Int?
 
     /// The controller has proposed a state that includes `unrecorded`.
     mutating func markRecorded() { unrecorded = 0 }
 
     /// A failed request may show in a router and in an engine. So only the largest of the three increases counts.
-    mutating func update(_ cluster: ClusterKnowledge) {
-        guard due <= cluster.now else { return }
+    mutating func update(_ cluster: ClusterKnowledge, _ seen: Observations) {
+        let added = increase(cluster)
+        unrecorded &+= max(added.errors, added.aborted, added.transfers)
+        let serving = cluster.state.instances.filter { $0.takesTraffic && seen[$0].verdict.answers != .no }
+        recent.add(added, serving: serving.map { $0.shard(.master) }, at: cluster.now)
+        let rates = serving.filter { [.decode, .mixed].contains($0.role) }.compactMap { instance -> Double? in
+            let metrics = cluster.reports[instance.nodes[0]]?.metrics.first { $0.shard.id == instance.id }
+            return if case .summary(let summary) = metrics?.reading { summary[.requests] } else { nil }
+        }
+        let isServing = cluster.state.service.current?.level != .notServing
+        percent = isServing && !rates.isEmpty ? recent.percent(requestsPerSecond: rates.reduce(0, +)) : nil
+    }
+
+    private mutating func increase(_ cluster: ClusterKnowledge) -> ShardMetrics.Failures {
+        guard due <= cluster.now else { return ShardMetrics.Failures() }
         due = cluster.now + Self.interval
         counted = counted.filter { cluster.state.instance($0.key.id) != nil }
         var added = ShardMetrics.Failures()
@@ -32,7 +49,7 @@ struct FailureCount: Sendable {
             added.transfers &+= Self.raise(&known.transfers, to: metrics.failures.transfers)
             counted[metrics.shard] = known
         }
-        unrecorded &+= max(added.errors, added.aborted, added.transfers)
+        return added
     }
 
     /// Where the count of a shard begins. If the shard is older than this leadership, an earlier leader has counted the

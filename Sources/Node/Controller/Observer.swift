@@ -46,6 +46,7 @@ struct Observer: Sendable {
         seen.rightAnswers = canary.canary.rightAnswers
         for instance in cluster.state.instances where instance.isRunning || instance.isRetired {
             seen.instances[instance.id] = reader.facts(of: instance, judged: verdicts[instance.id])
+            seen.instances[instance.id]?.badTime = groupDecisions[instance.id]?.badTime ?? BadTime()
         }
         observeGroups(reader, gates: gates, into: &seen)
         stopwatch.endRound(isInformed: seen.unreported.allSatisfy { seen.absences[$0] != nil })
@@ -123,7 +124,6 @@ struct Observer: Sendable {
             if instance.isPending { machine.policy.collectWindow = reader.timing.stableView / 3 }
             var view = reader.view(of: instance, absences: absences)
             view.health = canary.analysis[instance.shard(.master)]
-            view.isPartnerSilent = reader.state.isPartnerSilent(of: instance, absences)
             let groupDecision = machine.decide(view, &stopwatch, at: reader.now)
             machines[instance.id] = machine
             groupDecisions[instance.id] = groupDecision

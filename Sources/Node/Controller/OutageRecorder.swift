@@ -84,7 +84,8 @@ struct OutageRecorder: Sendable {
             }
             since = min(since, failedAt)
         }
-        for summary in conditions.all where judge.missing.joined().contains(summary.group) {
+        let failing = judge.missing.joined() + (judge.answers == .yes ? cluster.state.partlyFailing : [])
+        for summary in conditions.all where failing.contains(summary.group) {
             if case .failsTests(let finding, _) = summary.reason, !finding.isSlow {
                 since = min(since, finding.since)
             }

@@ -93,6 +93,7 @@ extension StatusReport {
         switch summary(of: record)?.reason {
         case .waits(let wait, _), .heldBack(let wait):
             return state.limits(of: record.name).deadline(of: wait).text
+        case .failsTests: return state.badTime(of: record.id).text
         default: return nil
         }
     }

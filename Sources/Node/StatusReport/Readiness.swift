@@ -20,6 +20,7 @@ enum NotReady: Hashable {
     case addressUnheld([AddressReport])
     /// The text is ``ClusterStatus/Group/unverified``.
     case unverified(String)
+    case usersFail(percent: Int)
 }
 
 /// Why there is no plan, or no new one.
@@ -60,6 +61,7 @@ extension StatusReport {
         // Groups that need an operator come first. Groups of the same urgency stay in the plan's order.
         reasons += (ofGroups + ofRouters).sorted { $0.urgency < $1.urgency }.map(\.reason)
         if isAddressUnheld { reasons.append(.addressUnheld(addressReports)) }
+        if let percent = state.failedPercent { reasons.append(.usersFail(percent: percent)) }
         // A group cannot answer a test while its partners are missing.
         let doubted = groups.filter { $0.tests == .unverified || reasons.isEmpty }
         return reasons + doubted.compactMap(\.unverified).uniqued.map { .unverified($0) }

@@ -34,6 +34,10 @@ public struct ServiceStatus: Codable, Hashable, Sendable {
     /// The requests that routers have answered with a server error, or that engines have aborted. Nil before the first
     /// plan.
     public var failedRequests: UInt64?
+    /// The share of the recent requests of users that have failed. Nil if they are few.
+    public var failedPercent: Int?
+    /// The groups that get requests, and answer only some of them right. Nil from an agent of 2.1.0.
+    public var partlyFailing: [String]?
     /// The time without service in the last 30 days, by cause.
     public var downtimeSeconds = NamedValues<Double>([])
     /// The present and the past as sentences.
@@ -56,7 +60,8 @@ extension StatusReport {
             level: service?.level, cause: service?.cause,
             since: service?.level == record.current?.level ? record.since : nil,
             capacity: judge.capacity,
-            failedRequests: record.current.map { _ in record.failedRequests },
+            failedRequests: record.current.map { _ in record.failedRequests }, failedPercent: state.failedPercent,
+            partlyFailing: state.partlyFailing.map(\.name),
             downtimeSeconds: NamedValues(
                 Service.Cause.allCases.map {
                     ($0.rawValue, record.downtime(by: $0, at: wall).inSeconds)
@@ -64,7 +69,7 @@ extension StatusReport {
         if service?.cause != nil {
             // A fallback lacks no group.
             let forecasts = judge.missing.compactMap { $0.map(forecast).min() }
-            switch forecasts.max() ?? returnForecast {
+            switch forecasts.max() ?? (service?.cause == .failure ? .waits(.decision) : returnForecast) {
             case .at(let time): status.expectedAt = time
             case .waits(let wait): status.waitsFor = wait
             }

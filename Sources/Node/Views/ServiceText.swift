@@ -17,6 +17,10 @@ extension ServiceStatus {
             case .notServing:
                 "\(capacity.outageText)\(age)\(cause.clause); \(outlook("service", at: now))"
             }
+        if level == .reduced {
+            for group in partlyFailing ?? [] { summary += "; some requests through \(group) fail" }
+            if let failedPercent { summary += "; \(Self.text(failedPercent: failedPercent))" }
+        }
         if let failing = groups.first(where: { $0.tests == .failing }) {
             summary += "; no test request through \(failing.name) has ever been answered"
         }
@@ -30,6 +34,8 @@ extension ServiceStatus {
             failedRequests.map { "failed or aborted requests: \($0)" },
         ].compactMap { $0 }.joined(separator: "; ")
     }
+
+    public static func text(failedPercent: Int) -> String { "about \(failedPercent) % of the requests of users fail" }
 
     private func outlook(_ what: String, at now: WallTime) -> String {
         if let expectedAt {

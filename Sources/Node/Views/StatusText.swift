@@ -14,6 +14,7 @@ extension NotReady {
         case .connection(let problem): problem.text
         case .outside(let outside): outside.text
         case .unverified(let why): why
+        case .usersFail(let percent): ServiceStatus.text(failedPercent: percent)
         case .noLeader(let why):
             "\(why.lacksQuorum ? "no quorum" : "no leader"): \(why.text); "
                 + "engines continue to run, and nothing is restarted"

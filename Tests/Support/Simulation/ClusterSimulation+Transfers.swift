@@ -158,6 +158,7 @@ extension ClusterSimulation {
                 answer[side.shard].earlier = signs(before: CanaryCall.readingGap)
             }
         }
+        if call.readsOnly == true { return later(.canaryAnswered(answer), index) }
         // One side waits for the other, so a request to a pair with a silent side gets no reply at all.
         guard live.count == route.engines.count else {
             return later(.canaryAnswered(answer), index, after: call.wait)

@@ -100,3 +100,43 @@ struct Allowed {
     /// Whether what happens now may still follow from a fault or an order at this time.
     func follows(_ time: Duration?) -> Bool { time.map { world.now - $0 < convergence } ?? false }
 }
+
+/// What an `UnevenFault` may cost.
+struct UnevenBounds {
+    let fault: UnevenFault
+    let load: Duration
+
+    /// How long requests may fail beside a healthy peer, or while the leader says ready.
+    var noticeSeconds: Int {
+        guard fault.symptom == .wrongText else { return 30 }
+        // Only a test shows wrong text. It asks one DP rank, and may come in a good moment.
+        let ranks = if case .rank = fault.part { Traffic.ranks } else { 1 }
+        return 30 * ranks * (fault.course == .returns ? 4 : 1)
+    }
+
+    /// A test names only a group. So that group restarts in place, and then tries to leave each of its nodes. A path
+    /// has two groups.
+    private var steps: Int {
+        switch fault.part {
+        case .link, .group, .rank, .router: 1
+        case .node: 3
+        case .path: 6
+        }
+    }
+
+    /// From the third step on, the partners may restart too.
+    var loads: Int { steps < 3 ? steps : steps + 4 }
+
+    var repairSeconds: Int {
+        // The other DP ranks are a sign of work too.
+        let isOneRank = if case .rank = fault.part { true } else { false }
+        let seemsToWork = fault.symptom == .hang && (fault.noisyRole != nil || isOneRank)
+        let limit = seemsToWork ? 300.0 : 70.0
+        // The first seconds of each return pass before a test meets them.
+        let seen = Double(fault.badSeconds) - min(10, Double(fault.badSeconds) / 3)
+        let period = Double(fault.badSeconds + fault.goodSeconds)
+        let growth = (seen - (period - seen) / 10) / period
+        // A load may take 30 s more, and follows a stop and a backoff.
+        return steps * (noticeSeconds + Int(limit / growth + load.inSeconds) + 60)
+    }
+}

@@ -22,6 +22,10 @@ struct Leader {
     private(set) var nextLook: Duration?
     private var machines: [InstanceID: GroupMachine] = [:]
     private(set) var tester = Tester()
+    var userFailures = UserFailures()
+    /// The instances that get requests and may answer, and whether nothing speaks against any planned group.
+    private(set) var serving: [ShardID] = []
+    private(set) var tellsReady = false
 
     /// A new leader remembers only what is agreed.
     init(since: Duration = .zero, _ stopwatch: Stopwatch = Stopwatch()) {
@@ -48,6 +52,12 @@ struct Leader {
         machines = machines.filter { id, _ in views.contains { $0.0.id == id } }
         for (instance, view) in views {
             seen.instances[instance.id] = facts(of: instance, view, world)
+        }
+        if world.traffic != nil {
+            let admitted = world.state.current.filter(\.takesTraffic)
+            serving = admitted.filter { seen[$0].verdict.answers != .no }.map { $0.shard(.master) }
+            let healthy = admitted.count { seen[$0].verdict.isHealthy }
+            tellsReady = healthy == world.state.plan?.names.count && world.state.failedPercent == nil
         }
         seen.isIdle = !world.hasRequests
         for left in world.unkillable where seen.absences[left.node] == nil {
@@ -80,9 +90,7 @@ struct Leader {
                 hasReported: absence == nil,
                 report: absence == nil ? report(of: instance.shard(NodeRank(rank)), on: node, world) : nil)
         }
-        var view = world.state.view(of: instance, ranks: ranks)
-        view.isPartnerSilent = world.state.isPartnerSilent(of: instance, seen.absences)
-        return view
+        return world.state.view(of: instance, ranks: ranks)
     }
 
     private func report(of shard: ShardID, on node: NodeID, _ world: World) -> ShardReport? {
@@ -126,6 +134,7 @@ struct Leader {
         if let end = judgement.end, facts.verdict.finding == nil {
             facts.verdict = .failed(diagnosed(end, instance, world), at: nil)
         }
+        facts.badTime = judgement.badTime
         facts.loadTime = world.engines[instance.id].map { $0.loadedAt - $0.startedAt }
         if instance.role == .router {
             let urls = (world.engines[instance.id]?.workers ?? []).compactMap {

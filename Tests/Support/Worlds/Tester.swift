@@ -22,25 +22,30 @@ struct Tester {
     mutating func test(_ instances: [(Instance, GroupView)], in world: World) {
         let (state, now) = (world.state, world.instant)
         let tested = instances.filter { instance, view in
-            instance.role.isEngine && instance.hasLoaded && instance.stage != .withdrawn && !view.isBroken(at: now)
+            (instance.role.isEngine || world.traffic != nil) && instance.hasLoaded && instance.stage != .withdrawn
+                && !view.isBroken(at: now)
         }.map(\.0)
+        var engines = tested.map(state.canaryEngine)
+        for index in engines.indices { world.traffic?.describe(&engines[index], in: world) }
+        canary.doUsersFail = state.failedPercent != nil
         canary.watch(
-            tested.map(state.canaryEngine),
+            engines,
             canPair: { prefill, decode in
                 let pair = [prefill.id, decode.id].compactMap(state.instance)
                 return state.canPair(pair[0], pair[1])
             }, at: now)
-        let calls = open + canary.calls(every: .seconds(10), at: now).map { ($0, world.now + $0.wait) }
+        var calls = open + canary.calls(every: .seconds(10), at: now).map { ($0, world.now + $0.wait) }
         open = []
-        for (call, until) in calls {
+        while !calls.isEmpty {
+            let (call, until) = calls.removeFirst()
             guard let sender = state.instance(call.route.sender.id), world.absences[sender.nodes[0]] == nil
             else { continue }
             crashed.formUnion(call.route.engines.map(\.id).filter { world.engines[$0]?.launch.crashesAtTest == true })
-            let answer = answer(to: call, in: world)
-            if answer.generator.reply == nil, world.now < until {
+            let answer = world.traffic?.answer(to: call, in: world) ?? answer(to: call, in: world)
+            if answer.generator.reply == nil, call.readsOnly != true, world.now < until {
                 open.append((call, until))
             } else if let next = canary.answered(answer, at: now, wall: world.stamp.wall) {
-                open.append((next, world.now + next.wait))
+                calls.append((next, world.now + next.wait))
             }
         }
         analysis.judge(canary, Timing(), at: now, wall: world.stamp.wall)
@@ -48,8 +53,8 @@ struct Tester {
             if instance.isEjected || instance.stageSince == world.stamp.time { return true }
             switch analysis[instance.shard(.master)] {
             case .healthy: return !world.works(instance.id)
-            case .busy: return true
-            case .failing(let finding, _, _): return !finding.isSlow || !instance.takesTraffic
+            case .busy, .saturated: return true
+            case .failing(let finding, _): return !finding.isSlow || !instance.takesTraffic
             case .unknown, .neverAnswered: return false
             }
         }
@@ -64,7 +69,8 @@ struct Tester {
             answer[shard].earlier = signs(of: shard.id, at: world.now - CanaryCall.readingGap, in: world)
             answer[shard].signs = signs(of: shard.id, at: world.now, in: world)
         }
-        guard route.engines.allSatisfy({ world.answers($0.id) && !world.hangs($0.id) && !crashed.contains($0.id) })
+        guard call.readsOnly != true,
+            route.engines.allSatisfy({ world.answers($0.id) && !world.hangs($0.id) && !crashed.contains($0.id) })
         else {
             return answer
         }
@@ -95,6 +101,7 @@ struct Tester {
         var rank = EngineSigns.Rank()
         rank.timestamp = steps
         rank.held = 1
+        rank.limit = 8
         rank.prefill = work
         if id.group.role != .prefill { rank.decode = work }
         return EngineSigns([rank])

@@ -103,6 +103,8 @@ struct World {
     var storageReturns = Duration.zero
     var leader = Leader()
     var client = Client()
+    /// Set while an `UnevenRun` drives the world.
+    var traffic: Traffic?
     /// The launches of engines.
     private(set) var loads = 0
     /// What the test does later, in the order of time.
@@ -168,15 +170,11 @@ struct World {
         leader = Leader(since: now, state.stopwatch(at: instant, stamp.time))
     }
 
-    /// The leader changes again and again. It stays while an engine serves badly, because the times of failed tests
-    /// are not agreed.
+    /// The leader changes again and again.
     mutating func elect(every interval: Duration, times: Int) {
         guard times > 0 else { return }
         later(interval) { world in
-            let isTestFailing = world.engines.keys.contains {
-                world.answers($0) && (!world.works($0) || world.has(.slow, $0))
-            }
-            if !isTestFailing { world.elect() }
+            world.elect()
             world.elect(every: interval, times: times - 1)
         }
     }
@@ -235,6 +233,7 @@ struct World {
                 let death = (now, engines[id]?.nodes[0])
                 engines[id]?.death = death
             }
+            recordHealth(seen)
             var next = state
             let names = nodes.map(\.node)
             next.notePresence(
@@ -257,6 +256,27 @@ struct World {
             afterStep(self)
         }
         client.complain("`reconcile` does not come to rest")
+    }
+
+    /// This is no step of `reconcile`, so no fault is injected after it.
+    private mutating func recordHealth(_ seen: Observations) {
+        let before = state.running.map { ($0.id, state.badTime(of: $0.id)) }
+        let percent = leader.userFailures.percent(requestsPerSecond: Double(traffic?.requests ?? 0))
+        state.recordHealth(seen.instances, failedPercent: percent)
+        for (id, old) in before where state.badTime(of: id).finding?.answers != old.finding?.answers {
+            let new = state.badTime(of: id)
+            note("\(id.group), bad for \(new.time) of \(new.limit): \(new.finding?.text ?? "no finding")")
+        }
+    }
+
+    mutating func passSecondOfTraffic() {
+        guard var next = traffic else { return }
+        next.passSecond(in: self)
+        traffic = next
+        var failures = ShardMetrics.Failures()
+        failures.errors = UInt64(next.errors)
+        leader.userFailures.add(failures, serving: leader.serving, at: instant)
+        run(for: .seconds(1))
     }
 
     // MARK: - What the agents do

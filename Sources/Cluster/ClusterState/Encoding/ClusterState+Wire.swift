@@ -81,7 +81,7 @@ extension Instance: CBORRecord {
         output.record(
             name, generation, assignment, revision, stage, restartOrder, retirement, workers,
             sglang,
-            launchedAt, servesSince, storeGeneration, pairing, ejections, hasPassed, stageSince)
+            launchedAt, servesSince, storeGeneration, pairing, 0, hasPassed, stageSince)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -90,7 +90,9 @@ extension Instance: CBORRecord {
             revision: fields.next(), stage: fields.next(), restartOrder: fields.next(),
             retirement: fields.next(), workers: fields.next(), sglang: fields.next(),
             launchedAt: fields.next(), servesSince: fields.next(), storeGeneration: fields.next(),
-            pairing: fields.next(), ejections: fields.next())
+            pairing: fields.next())
+        // 2.1.0 counts the ejections here.
+        _ = try fields.next() as Int
         // A leader of 2.0.0 records no first answer. It counts an engine as ready while that gets requests.
         let isServingEngine = role.isEngine && takesTraffic
         hasPassed = try fields.isAtEnd ? isServingEngine : fields.next()

@@ -23,6 +23,10 @@ extension Taint: WireDocument {}
 extension LossCost: WireDocument {}
 extension PlanFailure: WireDocument {}
 
+extension BadTimeRecord: WireDocument {
+    public var validated: BadTimeRecord? { value.isValid ? self : nil }
+}
+
 extension Profile: WireDocument {
     public var validated: Profile? { isWithinLimits ? self : nil }
 }

@@ -13,16 +13,13 @@ struct HealthRules: Rules {
     /// More findings may follow the first ones, so a diagnosis waits a moment, and changes only a few times.
     private static let diagnosisDelay = Duration.seconds(1)
     private static let amendmentLimit = 3
-    private static let readmissionDelay = Duration.seconds(3)
-    /// How often `readmissionDelay` doubles at most.
-    private static let doublingLimit = 8
 
     func recordProgress(_ next: inout ReplicatedState) {
         for instance in supervised where instance.isCurrent {
             let verdict = seen[instance].verdict
             if !instance.hasLoaded {
                 if verdict.answers == .yes { next.loaded(instance.id, in: seen[instance].loadTime, stamp) }
-            } else if verdict.passesFor != nil, instance.role.isEngine, !instance.hasPassed {
+            } else if verdict.tests == .healthy, !instance.hasPassed {
                 next.update(instance.id) { $0.hasPassed = true }
             } else if hasSettled(instance) {
                 next.settle(instance.id, stamp)
@@ -78,9 +75,9 @@ struct HealthRules: Rules {
         // Only a test can bring the group back.
         guard hasTests else { return }
         for instance in supervised where instance.takesTraffic && instance.role.isEngine {
-            guard let finding = seen[instance].verdict.finding, hasHealthyPeer(instance.name) else {
-                continue
-            }
+            guard let finding = seen[instance].verdict.finding else { continue }
+            let peers = state.workers.filter { $0.role == instance.role && $0.name != instance.name }
+            guard peers.contains(where: { seen[$0].verdict.showsAnswers && hasAnswered($0) }) else { continue }
             if instance.isRetired {
                 guard state.pause == nil else { continue }
                 next.withdraw(instance.id, stamp)
@@ -91,8 +88,7 @@ struct HealthRules: Rules {
         }
     }
 
-    /// An ejected group returns when it has passed its tests for some time, or when its role has no other group. That
-    /// time doubles with each ejection, because the router forgets the prefixes of a group that leaves it.
+    /// An ejected group returns when it answers and its bad time is low, or when its role has no other group.
     func readmit(_ next: inout ReplicatedState) {
         for instance in supervised where instance.isEjected {
             guard mayReturn(instance) else { continue }
@@ -104,10 +100,7 @@ struct HealthRules: Rules {
     private func mayReturn(_ ejected: Instance) -> Bool {
         let isRoleServed = state.workers.contains { $0.role == ejected.role && seen[$0].verdict.answers != .no }
         guard hasTests, isRoleServed else { return true }
-        guard let passesFor = seen[ejected].verdict.passesFor else { return false }
-        let doublings = min(ejected.ejections, Self.doublingLimit)
-        let delay = min(Self.readmissionDelay * (1 << doublings), timing.settleAfter)
-        return passesFor >= delay || isEjectedTooLong(ejected)
+        return seen[ejected].verdict.showsAnswers && (seen[ejected].badTime.isLow || isEjectedTooLong(ejected))
     }
 
     private func isEjectedTooLong(_ instance: Instance) -> Bool {
@@ -118,13 +111,17 @@ struct HealthRules: Rules {
 
     func endFailed(_ next: inout ReplicatedState) {
         let failed = supervised.compactMap { instance -> (Instance, EndCause, WallTime?)? in
-            if case .failing(let finding) = seen[instance].verdict, isPastDeadline(instance, finding) {
+            if case .failing(let finding) = seen[instance].verdict, isPastDeadline(instance) {
                 return (instance, EndCause(.canaryFailed(RankPlace(.master, on: instance.nodes[0]), finding)), nil)
             }
             guard case .failed(let cause, let time) = seen[instance].verdict else { return nil }
             return (instance, cause, time)
         }
         for (instance, cause, time) in failed.prefix(Self.failuresPerStep) {
+            if let silence = seen[instance].badTime.silence, silence.isRepeated {
+                // Each silence gives points, and two make the node a suspect.
+                for _ in 1...2 { next.recordObstacle(to: instance.name, among: [silence.node], at: stamp.time) }
+            }
             defer { if cause.isFailure { freeNodesOfPeers(of: instance, &next) } }
             guard case .canaryFailed(let place, let finding) = cause.reason else {
                 next.end(instance.id, cause, failedAt: time, stamp)
@@ -136,14 +133,9 @@ struct HealthRules: Rules {
         }
     }
 
-    /// Whether failed tests now end an ejection or a trial. A new leader first needs results of its own.
-    private func isPastDeadline(_ instance: Instance, _ finding: CanaryFinding) -> Bool {
-        guard seen.leadsFor >= timing.stableView else { return false }
-        if instance.isEjected { return isEjectedTooLong(instance) }
-        // A stall may pass, and a peer takes over by an ejection.
-        guard finding.symptom != .timeout, !finding.isSlow, !hasHealthyPeer(instance.name) else { return false }
-        let limit = Limits(timing).unsteadyTrial
-        return state.isOnTrial(instance.assignment) && situation.hasPassed(limit, timeOnTrial(instance))
+    /// Whether failed tests now end an ejection. A new leader first needs results of its own.
+    private func isPastDeadline(_ instance: Instance) -> Bool {
+        seen.leadsFor >= timing.stableView && isEjectedTooLong(instance)
     }
 
     /// If every group of a role keeps failing on the same suspects, each may have one bad node. The scheduler can

@@ -101,6 +101,7 @@ public struct InstanceFacts: Sendable {
     }
 
     public var verdict = HealthVerdict.down
+    public var badTime = BadTime()
     /// See ``ShardReport/loadTime``.
     public var loadTime: Duration?
     public var workers = Workers.irrelevant

@@ -180,7 +180,7 @@ private struct DryRun {
         let hasFixedWorkers = first.seen.hasFixedWorkers
         for instance in state.instances {
             var facts = InstanceFacts()
-            let tests: Health = loaded.contains(instance.id) ? .healthy(for: .forever) : .unknown
+            let tests: Health = loaded.contains(instance.id) ? .healthy : .unknown
             if answers(instance) { facts.verdict = .serving(steadyFor: .forever, tests: tests) }
             facts.workers = hasFixedWorkers ? .fixed : .irrelevant
             facts.isGone = true

@@ -36,7 +36,7 @@ struct Rollback: Rules {
     /// The trial has a deadline, because short stalls or an absent agent may hide steady service for ever.
     private func hasPassedTrial(_ instance: Instance) -> Bool {
         let verdict = seen[instance].verdict
-        guard hasAnswered(instance), verdict.isHealthy else { return false }
+        guard hasAnswered(instance), verdict.isHealthy, seen[instance].badTime.isLow else { return false }
         if let time = verdict.steadyFor, situation.hasPassed(timing.settleAfter, time) { return true }
         return situation.hasPassed(Limits(timing).trial, timeOnTrial(instance))
     }
@@ -183,5 +183,12 @@ extension ReplicatedState {
             stamp)
         reviveAll()
         stay(on: fallback, stamp)
+    }
+}
+
+extension Instance {
+    /// Whether that group is an engine, and may need this instance for an answer.
+    fileprivate func isPartner(of group: GroupName) -> Bool {
+        group.role?.isEngine == true && role != group.role && role != .router
     }
 }

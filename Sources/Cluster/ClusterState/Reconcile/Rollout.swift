@@ -199,7 +199,7 @@ struct Rollout: Rules {
 
     /// Whether the newest test of a successor has no answer yet, as after a cut of the network.
     private func awaitsTest(_ successor: Instance) -> Bool {
-        guard successor.role.isEngine, case .serving(_, .busy) = seen[successor].verdict else { return false }
+        guard successor.role.isEngine, [.busy, .saturated].contains(seen[successor].verdict.tests) else { return false }
         return !situation.hasPassed(timing.obstacleLimit, timeInStage(successor))
     }
 
@@ -275,7 +275,7 @@ struct Rollout: Rules {
         let needsTest = answersRequests && hasTests
         let ready = state.current.filter { new in
             guard new.stage == .testing, state.change(of: new) == nil else { return false }
-            return !needsTest || seen[new].verdict.passesFor != nil
+            return !needsTest || seen[new].verdict.tests == .healthy
         }
         let compatible = ready.filter { new in workers.allSatisfy { state.canPair(new, $0) } }
         if compatible.isEmpty {

@@ -45,6 +45,7 @@ struct ServingGoal: Goal {
         case .ready where isNew: return firstAnswer(of: group, status)
         case .ready:
             return Pending(subject: name, state: "still to come" + (why.isEmpty ? "" : ", \(why)"))
+        case .degraded where status.service.partlyFailing?.contains(name) == true: break
         case .degraded where isNew && group.availability.serving == true:
             return firstAnswer(of: group, status)
         case .degraded where isNew && group.tests == .failing && status.rollout == nil:

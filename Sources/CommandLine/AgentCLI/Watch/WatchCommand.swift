@@ -87,6 +87,9 @@ private struct WatchOutput {
     private let isOnce: Bool
     private let live: LiveView
     private var shownSummary: [String] = []
+    private var nextNotice = currentInstant() + noticeInterval
+
+    private static let noticeInterval = Duration.seconds(10)
 
     init(_ invocation: Invocation, isOnce: Bool) {
         self.invocation = invocation
@@ -107,7 +110,7 @@ private struct WatchOutput {
             live.draw("")
         }
         if isOnce {
-            if isLast { invocation.show(report) { _ in view.text } }
+            if isLast { invocation.show(report) { _ in view.text } } else { tellWait(report) }
         } else if isLast || report.summary != shownSummary {
             shownSummary = report.summary
             if invocation.isJSON {
@@ -116,6 +119,15 @@ private struct WatchOutput {
                 console.out(view.text)
             }
         }
+    }
+
+    /// The standard output of --once has only the result.
+    private mutating func tellWait(_ report: WatchReport) {
+        guard currentInstant() >= nextNotice else { return }
+        nextNotice = currentInstant() + Self.noticeInterval
+        let open = report.groups.first { $0.reason != nil }
+        invocation.console.complain(
+            "still waiting for a result" + (open.map { "; \($0.name): \($0.reason ?? "")" } ?? ""))
     }
 }
 

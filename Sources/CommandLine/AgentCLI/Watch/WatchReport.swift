@@ -103,7 +103,8 @@ extension ServiceWatch.Settings {
         return
             "POST /generate with a few repeated words, for \(TestQuestion.tokens) tokens. Each DP rank gets one at "
             + "the start. Then each engine or pair of engines gets one in \(interval.wholeSeconds), and more after "
-            + "a failure. An engine that cannot be tested gets /health_generate. --no-tests sends none."
+            + "a failure. Some have a prompt of about 2,200 tokens. A full engine gets fewer. "
+            + "An engine that cannot be tested gets /health_generate. --no-tests sends none."
     }
 }
 

@@ -33,6 +33,9 @@ struct AbsenceJudge: Hashable, Sendable {
         return answeredAt >= hostSilentSince
     }
 
+    /// Since when a host is silent, if the engine has not answered since.
+    var unansweredSince: Instant? { hasAnsweredDespiteSilence ? nil : hostSilentSince }
+
     /// An answer ends the agreed wait, so the next leader knows of it too.
     private func hasJustAnswered(_ round: GroupRound) -> Bool {
         probe.answeredAt.map { round.now - $0 < round.policy.stableView } ?? false
@@ -78,8 +81,7 @@ struct AbsenceJudge: Hashable, Sendable {
         if !hasJustAnswered(round) {
             let since = round.since(.silence, orFrom: hasAnsweredDespiteSilence ? round.now : lostAt)
             var limit = since + round.patience
-            // Leaders may change faster than the probe of a stuck engine ends.
-            if !probe.hasFailed { limit = max(limit, since + round.policy.probeLimit).notBefore(firstAnswerDue(round)) }
+            if !probe.hasFailed { limit = max(limit, max(since, lostAt) + round.policy.probeLimit) }
             if !round.waits(until: limit), !report.isHealthy {
                 return GroupDecision(ending: EndCause(.nodeLost(lost.place)))
             }
@@ -125,15 +127,11 @@ struct AbsenceJudge: Hashable, Sendable {
     }
 
     /// The waiting time for a generation that has served. A refused connection proves that rank 0 has ended. The result
-    /// of a running probe is awaited.
+    /// of a running probe is awaited. If no leader stays for that long, the bad time ends the generation.
     private func servingWait(for lost: RankView, since suspected: Instant, _ round: GroupRound) -> Wait {
         let policy = round.policy
         let silentSince = suspected.notBefore(lost.absentSince).notBefore(probe.answeredAt)
-        var resultDue = (probe.askedAt ?? round.now) + MasterProbe.resultLimit(policy)
-        // Leaders may change faster than the probe of a stuck engine ends.
-        if !round.silent.isEmpty {
-            resultDue = min(resultDue, silentSince + max(round.silenceLimit, policy.probeLimit))
-        }
+        let resultDue = (probe.askedAt ?? round.now) + MasterProbe.resultLimit(policy)
         let endsAt =
             switch probe.result {
             case _ where mayBeBusy: silentSince + round.patienceWithoutProof
@@ -176,8 +174,8 @@ struct AbsenceJudge: Hashable, Sendable {
     /// A group that has served is down if a probe has failed, or if a host is silent and no probe answers soon.
     private mutating func waiting(for lost: RankView, _ kind: AbsenceWait, _ round: inout GroupRound) -> GroupDecision {
         var isAnswerOverdue = false
-        if let hostSilentSince, !hasAnsweredDespiteSilence {
-            let limit = hostSilentSince + round.policy.doubtLimit
+        if let unansweredSince {
+            let limit = unansweredSince + round.policy.doubtLimit
             isAnswerOverdue = !round.waits(until: limit)
         }
         let isEngineSilent = probe.hasFailed || isAnswerOverdue

@@ -7,20 +7,15 @@ public import Base
 import Diagnosis
 import Profiles
 
-/// What a leader remembers about one generation. A new leader has only the starts in its ``Stopwatch``.
+/// What a leader remembers about one generation. A new leader has only its ``Stopwatch`` and its ``BadTime``.
 public struct GroupMachine: Hashable, Sendable {
-    /// The nodes read their logs and save the stacks when they hear of a finding. They get this time before the end.
-    private static let evidenceTime = Duration.seconds(10)
-
     public var policy: SupervisionPolicy
     /// When to decide again if nothing happens before.
     public private(set) var nextDeadline: Instant?
 
     private var absence = AbsenceJudge()
-    private var silence = SilenceHistory()
+    private var badTime: BadTimeJudge?
     private var firstFailureSeen: Instant?
-    /// Since when the tests have a finding.
-    private var failingSince: Instant?
     /// Since when a rank reports that it is unresponsive.
     private var unresponsiveSince: Instant?
 
@@ -38,11 +33,15 @@ public struct GroupMachine: Hashable, Sendable {
         var round = GroupRound(hasFailedRank ? view : view.withoutOverruledProbe, policy, at: now)
         swap(&round.stopwatch, &stopwatch)
         defer { swap(&round.stopwatch, &stopwatch) }
-        silence.observe(&round)
-        failingSince.track(view.health.finding != nil, at: now)
-
         var decision = hasFailedRank ? decideFailed(&round) : decideRunning(&round)
-        if decision.end == nil { decision.end = endForTests(round) }
+        var judge = badTime ?? BadTimeJudge(view.badTime, at: now)
+        let end = judge.judge(decision, silentSince: absence.unansweredSince, &round)
+        badTime = judge
+        if decision.end == nil, let end {
+            // During a pause, the status must still show the failed tests.
+            if end.isFailure { decision.end = end } else { decision = GroupDecision(ending: end) }
+        }
+        decision.badTime = judge.badTime
         nextDeadline = round.nextDeadline
         return decision
     }
@@ -97,11 +96,12 @@ public struct GroupMachine: Hashable, Sendable {
     /// Whether to wait for a rank that has failed its probes for `unresponsiveAfter`. A late probe proves nothing,
     /// because that of a busy engine is late too.
     private func mayAnswerAgain(_ stuck: RankView, since: Instant, _ round: inout GroupRound) -> Bool {
-        guard let report = stuck.report, let probe = report.reason?.failedProbe else { return false }
-        if silence.awaitsNetwork { return true }
-        let isEngine = report.shard.group.role?.isEngine == true
-        let mayBeBusy = isEngine && round.view.hasLoaded && probe.isLate
-        guard mayBeBusy, round.view.ranks.blocked == nil else { return false }
+        guard let probe = stuck.report?.reason?.failedProbe else { return false }
+        guard round.silent.isEmpty else { return true }
+        guard round.view.isEngine, round.view.hasLoaded, round.view.ranks.blocked == nil else { return false }
+        // The network of the node may have been down.
+        if case .unreachable = probe { return round.waits(until: since + round.silenceLimit) }
+        guard probe.isLate else { return false }
         // The node has already waited for `unresponsiveAfter` before it reported the rank.
         let remaining = round.patienceWithoutProof - policy.unresponsiveAfter
         return round.waits(until: since + remaining)
@@ -139,24 +139,9 @@ public struct GroupMachine: Hashable, Sendable {
 
     /// Nil unless the group fails its tests.
     private func decideByTests(_ view: GroupView) -> GroupDecision? {
-        let finding: CanaryFinding
-        switch view.health {
-        case .failing(let found, _, _), .neverAnswered(let found): finding = found
-        case .unknown, .healthy, .busy: return nil
-        }
+        guard let finding = view.health.toldFinding else { return nil }
         var decision = GroupDecision(.degraded, .failsTests(finding, isEjected: false))
-        decision.answers = finding.isSlow ? .yes : .no
+        decision.answers = finding.answers
         return decision
-    }
-
-    /// Nil unless the tests have failed for so long that the generation must end.
-    private func endForTests(_ round: GroupRound) -> EndCause? {
-        let view = round.view
-        guard let finding = view.health.finding, let failingSince, let master = view.ranks.first else { return nil }
-        let isEvidenceSaved = round.now - failingSince >= min(Self.evidenceTime, policy.unresponsiveAfter)
-        guard isEvidenceSaved else { return nil }
-        guard view.mustEndForTests(policy.timing, awaitsNetwork: silence.awaitsNetwork) else { return nil }
-        if case .blocked(let place, _) = finding.evidence { return EndCause(.canaryFailed(place, finding)) }
-        return EndCause(.canaryFailed(master.place, finding))
     }
 }

@@ -20,15 +20,18 @@ struct AnswerKey: Hashable, Sendable {
 
     /// The answer that an engine must give to each question. It is empty where the model has never given a right one.
     func answers(of engine: CanaryEngine) -> [TestQuestion.Gist] {
-        TestQuestion.all.enumerated().map { index, question in
+        TestQuestion.knownAnswers.enumerated().map { index, known in
             let given = [engine.rightAnswers, found[engine.revision] ?? []].compactMap {
                 $0.dropFirst(index).first
             }
             return given.first {
-                engine.hasRandomWeights ? !$0.isEmpty : $0 == question.knownAnswer
+                engine.hasRandomWeights ? !$0.isEmpty : $0 == known
             } ?? []
         }
     }
+
+    /// Whether the model has ever passed a long test. If not, that test may be what is wrong.
+    func trustsLongTests(_ engine: CanaryEngine) -> Bool { answers(of: engine).last != [] }
 
     /// Whether a model answers, and has never given an answer that can be checked.
     func isUnverified(_ engine: CanaryEngine) -> Bool {
@@ -43,7 +46,7 @@ struct AnswerKey: Hashable, Sendable {
     func isLearning(_ engine: CanaryEngine, turn: Int) -> Bool {
         guard engine.role.isEngine, turn < Self.learningTurns else { return false }
         let answers = answers(of: engine)
-        return engine.hasRandomWeights ? answers.allSatisfy(\.isEmpty) : answers.contains([])
+        return engine.hasRandomWeights ? answers.allSatisfy(\.isEmpty) : answers.dropLast().contains([])
     }
 
     /// Whether a model with random weights has had enough tests, and has repeated no answer.
@@ -52,7 +55,7 @@ struct AnswerKey: Hashable, Sendable {
     }
 
     func question(for engine: CanaryEngine, turn: Int) -> Int {
-        let answers = answers(of: engine)
+        let answers = answers(of: engine).dropLast()
         let checked = answers.indices.filter { !answers[$0].isEmpty }
         if !checked.isEmpty, !isLearning(engine, turn: turn) {
             return checked[turn % checked.count]
@@ -67,8 +70,13 @@ struct AnswerKey: Hashable, Sendable {
         recent[engine.revision, default: [:]][question] = Array(last)
         var answers = answers(of: engine)
         let isStable = last.count { $0 == gist } == Self.repetitions
-        let isLearned = engine.hasRandomWeights && isStable && answers.allSatisfy(\.isEmpty)
-        if isLearned || gist == TestQuestion.all[question].knownAnswer { answers[question] = gist }
+        // Long tests cost too much for repetitions. The short ones have shown whether the model repeats itself.
+        let isLong = question == TestQuestion.all.count
+        let isLearned = answers.allSatisfy(\.isEmpty) ? isStable : isLong
+        if engine.hasRandomWeights && isLearned || gist == TestQuestion.knownAnswers[question] {
+            answers[question] = gist
+        }
+        if engine.predatesLongTests, answers.last == [] { answers.removeLast() }
         found[engine.revision] = answers
     }
 }

@@ -7,8 +7,8 @@ public import Base
 
 /// What a leader remembers about its test requests. A new leader begins without it.
 public struct Canary: Hashable, Sendable {
-    /// The time between two requests while something is in doubt.
-    private static let shortPause = Duration.seconds(2)
+    /// A test without tokens may wait so long while something seems to work.
+    private static let unclearWait = Duration.seconds(8)
     /// A failing request is replaced after this time, because it may be lost although the route works again.
     private static let failedAge = Duration.seconds(20)
     /// A request that waits is replaced after the first time if no queue holds anything, and else after the second.
@@ -19,14 +19,11 @@ public struct Canary: Hashable, Sendable {
     /// A call counts as lost if its answer is later than its `wait` by this time.
     private static let callMargin = Duration.seconds(6)
     /// The service counts as used for this time after the last token for a user.
-    private static let userMemory = Duration.seconds(15)
+    private static let userMemory = Duration.seconds(8)
     /// The distance between the first slots of two routes, so that they test different DP ranks at a time.
     private static let slotStride = 7
-    /// The intervals between two tests: of a router, of engines that answer users, and of those if the last test
-    /// waited.
-    private static let intervalsForRouter = 3
-    private static let intervalsWithUsers = 2
-    static let intervalsAfterWait = 6
+    /// A full engine has room for a moment between two requests. So it counts as full for three more readings.
+    private static let fullMemory = Duration.seconds(14)
 
     private(set) var subjects: [ShardID: Subject] = [:]
     private(set) var tests: [CanaryRoute: RouteTest] = [:]
@@ -35,6 +32,8 @@ public struct Canary: Hashable, Sendable {
     public private(set) var changes = 0
     /// Whether a prefill group that is not tested any more still finishes its requests.
     public var isPrefillDraining = false
+    /// See ``UserFailures``.
+    public var doUsersFail = false
 
     public init() {}
 
@@ -50,23 +49,25 @@ public struct Canary: Hashable, Sendable {
         for engine in engines {
             subjects[engine.shard] = before[engine.shard] ?? Subject(engine)
             subjects[engine.shard]?.update(to: engine, at: now)
-            // The readmission delay of an ejected group begins now, even if it has long passed its tests.
-            let isNewlyEjected = engine.awaitsTest && before[engine.shard]?.engine.awaitsTest == false
-            guard isNewlyEjected else { continue }
-            for route in tests.keys where route.engines.contains(engine.shard) {
-                tests[route]?.healthySince = nil
-            }
         }
         let routes = CanaryRoute.all(among: engines, canPair)
         tests = Dictionary(
             uniqueKeysWithValues: routes.enumerated().map { index, route in
-                (route, tests[route] ?? RouteTest(offset: index * Self.slotStride, at: now))
+                (route, tests[route] ?? newTest(of: route, offset: index * Self.slotStride, at: now))
             })
         for shard in routes.flatMap(\.engines) { subjects[shard]?.routedAt = now }
         // The requests of an engine that is gone may have blocked the others.
         let hasLostEngine = before.keys.contains { subjects[$0] == nil && $0.group.role != .router }
         if hasLostEngine { forgetTimeouts() }
         key.keep(revisions: Set(engines.map(\.revision)))
+    }
+
+    /// The first test of a route repeats the one for which an engine has its finding.
+    private func newTest(of route: CanaryRoute, offset: Int, at now: Instant) -> RouteTest {
+        var test = RouteTest(offset: offset, at: now)
+        let finding = sides(of: route).compactMap(\.engine.finding).first { $0.route.last == route.generator.group }
+        test.asked = finding.map { TestKind(slot: max($0.rank ?? 0, 0), rank: $0.rank, isLong: $0.isLong == true) }
+        return test
     }
 
     func sides(of route: CanaryRoute) -> [Subject] { route.engines.compactMap { subjects[$0] } }
@@ -84,43 +85,37 @@ public struct Canary: Hashable, Sendable {
     /// The calls that are due.
     public mutating func calls(every interval: Duration, at now: Instant) -> [CanaryCall] {
         var calls: [CanaryCall] = []
+        let hasUsers = hasUsers(at: now)
         for route in tests.keys.sorted() {
             guard var test = tests[route], let generator = subjects[route.generator] else {
                 continue
             }
             // A router gets no tests while it has users. Its outage must not begin at its last test.
-            if route.isEntry, hasUsers(at: now) { test.wasUsed(at: now.earlier(by: Self.userMemory)) }
+            if route.isEntry, hasUsers { test.results.wasUsed(at: now.earlier(by: Self.userMemory)) }
             if let open = test.request {
                 // The call or its answer may be lost.
                 guard now - open.calledAt > open.call.wait + Self.callMargin else { continue }
                 test.request?.calledAt = now
                 calls.append(open.call)
-            } else if isDue(route, test, every: interval, at: now) {
-                let question = key.question(for: generator.engine, turn: test.turn)
-                calls.append(test.begin(route, sides(of: route), question: question, at: now))
+            } else {
+                let schedule = TestSchedule(
+                    route: route, test: test, engines: sides(of: route).map(\.engine), interval: interval,
+                    isLearning: key.isLearning(generator.engine, turn: test.turn), hasUsers: hasUsers,
+                    doUsersFail: doUsersFail, now: now)
+                if let next = schedule.next {
+                    calls.append(begin(&test, on: route, isLong: next.isLong, readsOnly: next.readsOnly, at: now))
+                }
             }
             tests[route] = test
         }
         return calls
     }
 
-    private func isDue(_ route: CanaryRoute, _ test: RouteTest, every interval: Duration, at now: Instant) -> Bool {
-        let engines = sides(of: route).map(\.engine)
-        let pause = now - test.resultAt
-        let isInDoubt = test.outcome == .failed || engines.contains(where: \.isInDoubt)
-        // A router passes on no DP rank, so its test would advance the round robin of the users.
-        if route.isEntry, test.turn > 0, !isInDoubt, hasUsers(at: now) { return false }
-        if test.turn == 0 || test.askedSlot != nil { return true }
-        if test.outcome == .passed, let last = engines.last, key.isLearning(last, turn: test.turn) {
-            return true
-        }
-        if isInDoubt { return pause >= min(Self.shortPause, interval) }
-        guard pause >= interval * (route.isEntry ? Self.intervalsForRouter : 1) else { return false }
-        let areUsersServed = engines.allSatisfy { $0.answersUsers && $0.failingRanks.isEmpty }
-        guard areUsersServed else { return true }
-        // The answers of users show the progress, so only the text needs a test. It costs most where it has to wait.
-        let intervals = test.wait == nil ? Self.intervalsWithUsers : Self.intervalsAfterWait
-        return now - test.waitsSince >= interval * intervals
+    private func begin(_ test: inout RouteTest, on route: CanaryRoute, isLong: Bool, readsOnly: Bool, at now: Instant)
+        -> CanaryCall
+    {
+        let question = subjects[route.generator].map { key.question(for: $0.engine, turn: test.turn) } ?? 0
+        return test.begin(route, sides(of: route), question: question, isLong: isLong, readsOnly: readsOnly, at: now)
     }
 
     private func hasUsers(at now: Instant) -> Bool {
@@ -128,7 +123,7 @@ public struct Canary: Hashable, Sendable {
             $0.progress.hasUsers || $0.hasAnsweredUsers(within: Self.userMemory, at: now)
         }
         if showsUsers { return true }
-        return tests.contains { route, test in !route.isEntry && test.outcome == .busy }
+        return tests.contains { route, test in !route.isEntry && test.results.outcome == .busy }
     }
 
     // MARK: - Answers
@@ -140,6 +135,12 @@ public struct Canary: Hashable, Sendable {
         guard var test = tests[route], let request = test.request, request.call.request == answer.call.request
         else { return nil }
         readSigns(of: answer, at: now)
+        if answer.call.readsOnly == true {
+            guard request.call.readsOnly == true else { return nil }
+            judgeReading(answer, &test, at: now)
+            tests[route] = test
+            return test.request?.call
+        }
         let before = test
         let isLate = !judgeReplies(answer, &test, at: now, wall: wall)
         if isLate { judgeDelay(answer, &test, at: now, wall: wall) }
@@ -150,17 +151,44 @@ public struct Canary: Hashable, Sendable {
             test.request = nil
         }
         tests[route] = test
-        let beginsToFail = before.streak == nil && test.streak != nil
-        if beginsToFail {
-            // Tests of the other routes in the same slot show which side is to blame.
-            for other in siblings(of: route) where tests[other]?.streak == nil {
-                tests[other]?.askedSlot = answer.call.slot
-            }
+        if let episode = test.results.episode {
+            let isTrusted = !episode.call.kind.isLong || sides(of: route).allSatisfy { key.trustsLongTests($0.engine) }
+            if before.results.episode == nil, isTrusted { askSiblings(of: route, for: episode.call.kind) }
+            if episode.last.isDirect { forgetTimeouts() }
         }
-        if let streak = test.streak, streak.last.isDirect { forgetTimeouts() }
-        let mayChangeVerdict = test.outcome != before.outcome || test.streak != nil || before.askedSlot != nil
-        if mayChangeVerdict { changes += 1 }
+        let mayChangeVerdict = test.results.outcome != before.results.outcome || before.results.isFailing
+        if mayChangeVerdict || before.asked != nil { changes += 1 }
         return test.request?.call
+    }
+
+    /// The same test on the other routes shows which side is to blame.
+    private mutating func askSiblings(of route: CanaryRoute, for kind: TestKind) {
+        for other in siblings(of: route) where tests[other]?.results.episode == nil {
+            let sharesGenerator = other.generator == route.generator
+            tests[other]?.asked = TestKind(
+                slot: kind.slot, rank: sharesGenerator ? kind.rank : nil, isLong: kind.isLong)
+        }
+    }
+
+    /// Begins the test, unless an engine is full and all work for their users. That needs two readings.
+    private func judgeReading(_ answer: CanaryAnswer, _ test: inout RouteTest, at now: Instant) {
+        let route = answer.call.route
+        let sides = sides(of: route)
+        let horizon = now.earlier(by: Self.fullMemory)
+        let isFirst = test.fullAt == nil
+        let isRead = route.engines.allSatisfy { answer[$0].signs?.ranks.isEmpty == false }
+        let full = sides.last(where: \.isFull)?.engine.shard
+        if full != nil { test.fullAt = now }
+        let isServing = isRead && (isFirst || sides.allSatisfy { $0.servesUsers(since: horizon) })
+        if isServing, let fullAt = test.fullAt, fullAt > horizon, test.asked == nil {
+            let engine = full ?? test.results.wait?.engine ?? route.generator
+            test.keepWaiting(.init(engine: engine, delay: .saturated), hasTokens: false, at: now)
+            test.request = nil
+        } else {
+            test.fullAt = nil
+            test.request = nil
+            _ = begin(&test, on: route, isLong: answer.call.kind.isLong, readsOnly: false, at: now)
+        }
     }
 
     private mutating func readSigns(of answer: CanaryAnswer, at now: Instant) {
@@ -174,7 +202,8 @@ public struct Canary: Hashable, Sendable {
 
     /// How long the open request may last before a new one replaces it.
     private func ageLimit(of test: RouteTest, _ answer: CanaryAnswer) -> Duration {
-        guard test.outcome == .busy else { return Self.failedAge }
+        let mayBeInPass = test.results.episode?.last.work == .unclear
+        guard test.results.outcome == .busy || mayBeInPass else { return Self.failedAge }
         let isLost = sides(of: answer.call.route).contains { side in
             let shown = answer[side.engine.shard]
             guard shown.reply == nil, let ranks = shown.signs?.ranks, !ranks.isEmpty else {
@@ -190,14 +219,19 @@ public struct Canary: Hashable, Sendable {
         _ answer: CanaryAnswer, _ test: inout RouteTest, at now: Instant, wall: WallTime
     ) -> Bool {
         let route = answer.call.route
-        if let wait = overload(answer, test, at: now) {
-            test.keepWaiting(wait, at: now)
+        if answer.call.kind.isLong, route.engines.contains(where: { answer[$0].isRefused }) {
+            test.dropLongTest()
+            return true
+        }
+        let excuse = overload(answer, test, at: now)
+        if let excuse, let wait = wait(for: excuse.engine, excuse.activity, test, at: now) {
+            test.keepWaiting(wait, hasTokens: hasTokens(route, at: now), at: now)
             return true
         }
         for shard in route.engines {
             func fail(_ text: String, _ evidence: CanaryFinding.Evidence?, isRefusal: Bool = false) {
-                let failure = RouteTest.Failure(
-                    symptom: .error(shard.group, text), blame: evidence.map { .init(shard, $0) })
+                var failure = TestFailure(symptom: .error(shard.group, text), blame: evidence.map { Blame(shard, $0) })
+                if let excuse, excuse.activity == .unclear { failure.work = excuse.engine.explanation(at: now) }
                 test.fail(failure, isRefusal: isRefusal, at: now, wall: wall)
             }
             switch answer[shard].reply {
@@ -205,7 +239,7 @@ public struct Canary: Hashable, Sendable {
             case .failed(let text): fail(text, shard == route.prefill ? .reportsError : nil)
             case .unreachable(let text): fail(text, .unreachable)
             case .refused(let text):
-                // An engine with a full queue is stalled here. Otherwise `overload` would have returned a wait.
+                // An engine with a full queue gives no token here. Otherwise the test would wait.
                 let isStalled = !route.isEntry && answer[shard].isOverloaded == true
                 fail(text, .reportsError, isRefusal: !isStalled)
             case .answered, nil: continue
@@ -217,22 +251,26 @@ public struct Canary: Hashable, Sendable {
         return true
     }
 
-    /// An engine that works may turn a test away, or give up on one that has waited. That is a wait, and no error.
-    private func overload(_ answer: CanaryAnswer, _ test: RouteTest, at now: Instant) -> RouteTest.Wait? {
+    /// An engine that works may turn a test away, or give up on one that has waited. Nil if no engine has done so.
+    private func overload(_ answer: CanaryAnswer, _ test: RouteTest, at now: Instant)
+        -> (engine: Subject, activity: Activity)?
+    {
         let sides = sides(of: answer.call.route)
         for side in sides where side.engine.failsProbe && side.processesWork(at: now) {
             // An HTTP server that computes accepts no connections.
-            if case .unreachable = answer[side.engine.shard].reply {
-                return wait(for: side, .unclear, test, at: now)
-            }
+            if case .unreachable = answer[side.engine.shard].reply { return (side, .unclear) }
         }
         guard let full = sides.first(where: { answer[$0.engine.shard].isOverloaded == true }) else {
             return nil
         }
         guard case .refused = answer[full.engine.shard].reply, full.engine.role.isEngine else {
-            return test.wait?.delay == .saturated ? test.wait : nil
+            return test.results.isSaturated ? (full, .advances) : nil
         }
-        return wait(for: full, activity(of: [full], at: now), test, at: now)
+        return (full, activity(of: [full], at: now))
+    }
+
+    private func hasTokens(_ route: CanaryRoute, at now: Instant) -> Bool {
+        sides(of: route).allSatisfy { $0.hasTokens(at: now) && $0.engine.failingRanks.isEmpty }
     }
 
     private mutating func judgeText(
@@ -241,21 +279,27 @@ public struct Canary: Hashable, Sendable {
         let route = call.route
         guard let engine = subjects[route.generator]?.engine else { return }
         let gist = TestQuestion.gist(of: text)
-        let right = key.answers(of: engine)[call.question]
-        let isRight = gist == right || gist == TestQuestion.all[call.question].knownAnswer
+        let known = TestQuestion.all[call.question].knownAnswer
+        var right = key.answers(of: engine)[call.answerIndex]
+        // A model that gives the known answer to the short prompt should give it to the long one too.
+        if right.isEmpty, key.answers(of: engine)[call.question] == known { right = known }
         // Any text passes while `key` has no answer to the question.
-        if isRight || right.isEmpty {
+        if gist == right || gist == known || right.isEmpty {
             test.pass(at: now)
             for shard in route.engines { subjects[shard]?.passes += 1 }
             // A router may have chosen engines of another revision.
-            if !route.isEntry { key.learn(gist, question: call.question, from: engine) }
+            if !route.isEntry { key.learn(gist, question: call.answerIndex, from: engine) }
+            if let episode = test.results.episode, episode.call.kind.isLong, !key.trustsLongTests(engine) {
+                test.longFailures = test.longFailures.suffix(1) + [episode]
+                test.results.forgetEpisode()
+            }
             return
         }
         // Prefill computes the first token, and decode the others.
         let isFirstRight = gist.first?.hasPrefix(right[0]) == true
-        let failure = RouteTest.Failure(
+        let failure = TestFailure(
             symptom: .wrongText(text.shortened(to: 60), expected: right),
-            blame: .init(isFirstRight ? route.generator : route.sender, .computesWrongToken))
+            blame: Blame(isFirstRight ? route.generator : route.sender, .computesWrongToken))
         test.fail(failure, at: now, wall: wall)
     }
 
@@ -268,7 +312,7 @@ public struct Canary: Hashable, Sendable {
             if areEnginesIdle(at: now) {
                 test.fail(.init(symptom: .timeout), at: now, wall: wall)
             } else {
-                test.keepWaiting(.init(engine: route.generator, delay: .saturated), at: now)
+                test.keepWaiting(.init(engine: route.generator, delay: .saturated), hasTokens: false, at: now)
             }
             return
         }
@@ -277,20 +321,21 @@ public struct Canary: Hashable, Sendable {
         let sides = late.sides
         let isPrefillIdle = sides.count == 2 && sides[0].own != .advances
         if isPrefillIdle { askForComparison(&test) }
-        guard let holder = sides.holder(isQueuedInDecode: late.isQueuedInDecode),
+        let failure = late.timeout(of: sides)
+        guard sides.activity == .advances || !failure.isDirect,
+            let holder = sides.holder(isQueuedInDecode: late.isQueuedInDecode),
             let wait = wait(for: holder.subject, sides.activity, test, at: now)
         else {
-            test.fail(late.timeout(of: sides), at: now, wall: wall)
+            test.fail(failure, at: now, wall: wall)
             return
         }
-        let endsErrors = wait.delay == .saturated && generator.engine.failingRanks.isEmpty
-        test.keepWaiting(wait, endsErrors: endsErrors, at: now)
+        test.keepWaiting(wait, hasTokens: hasTokens(route, at: now), at: now)
     }
 
     private func lateTest(_ answer: CanaryAnswer, _ test: RouteTest, generator: Subject, at now: Instant) -> LateTest {
         let prefill = answer.call.route.prefill
         let otherPrefills = subjects.values.filter { $0.engine.role == .prefill && $0.engine.shard != prefill }
-        // A streak spans several requests. Before the open one, only passes within `siblingMemory` count.
+        // An episode spans several requests. Before the open one, only passes within `siblingMemory` count.
         let recently = min(test.request?.began ?? now, now.earlier(by: Self.siblingMemory))
         return LateTest(
             answer: answer, test: test, prefill: prefill.flatMap { subjects[$0] }, generator: generator,
@@ -298,17 +343,16 @@ public struct Canary: Hashable, Sendable {
             otherPrefills: isPrefillDraining ? .advances : activity(of: otherPrefills, at: now), now: now)
     }
 
-    /// Nil if the test has failed. An unclear wait is a failure when it has outlasted every pass.
+    /// Nil if the test has failed.
     private func wait(
         for subject: Subject, _ activity: Activity, _ test: RouteTest, at now: Instant
-    ) -> RouteTest.Wait? {
+    ) -> RouteResults.Wait? {
         switch activity {
         case .stalled: return nil
         case .advances: return .init(engine: subject.engine.shard, delay: .saturated)
         case .unclear:
-            guard now - (test.quietSince ?? now) < EngineProgress.longestPass else { return nil }
-            return .init(
-                engine: subject.engine.shard, delay: subject.processesWork(at: now) ? .processesWork : .unclear)
+            guard test.quietTime(at: now) < Self.unclearWait else { return nil }
+            return .init(engine: subject.engine.shard, delay: subject.explanation(at: now))
         }
     }
 
@@ -325,10 +369,12 @@ public struct Canary: Hashable, Sendable {
     /// The engines of a call through which a test of another route has passed that began after `time`.
     private func overtaken(_ call: CanaryCall, since time: Instant) -> [ShardID] {
         siblings(of: call.route).compactMap { other in
-            let passes = tests[other]?.passedAt ?? [:]
             let sharesGenerator = other.generator == call.route.generator
-            let began = sharesGenerator ? passes[call.rank] : passes.values.max()
-            guard let began, began > time else { return nil }
+            let rank = sharesGenerator ? call.rank : nil
+            // A short test may find room where a long one waits.
+            guard tests[other]?.results.hasPassed(after: time, rank: rank, isLong: call.kind.isLong) == true else {
+                return nil
+            }
             return sharesGenerator ? other.generator : other.prefill
         }
     }
@@ -338,26 +384,26 @@ public struct Canary: Hashable, Sendable {
         guard let request = test.request, !request.isCompared else { return }
         let route = request.call.route
         let other = siblings(of: route).first {
-            $0.generator == route.generator && tests[$0]?.outcome == .passed
+            $0.generator == route.generator && tests[$0]?.results.outcome == .passed
         }
         guard let other else { return }
-        tests[other]?.askedSlot = request.call.slot
+        tests[other]?.asked = request.call.kind
         test.request?.isCompared = true
     }
 
     /// Whether no request must wait in an engine.
     func areEnginesIdle(at now: Instant) -> Bool {
         if hasUsers(at: now) { return false }
-        return tests.allSatisfy { route, test in route.isEntry || test.outcome == .passed }
+        return tests.allSatisfy { route, test in route.isEntry || test.results.outcome == .passed }
     }
 
     /// Forgets the timeouts that the fault of another engine may have caused.
     private mutating func forgetTimeouts() {
         for (route, test) in tests {
-            guard let streak = test.streak else { continue }
-            let mayBeConsequence = streak.symptom == .timeout || route.isEntry
-            let isOwnFault = streak.last.isDirect || streak.blame?.evidence == .neverScheduled
-            if mayBeConsequence, !isOwnFault { tests[route]?.streak = nil }
+            guard let last = test.results.episode?.last else { continue }
+            let mayBeConsequence = last.symptom == .timeout || route.isEntry
+            let isOwnFault = last.isDirect || last.blame?.evidence == .neverScheduled
+            if mayBeConsequence, !isOwnFault { tests[route]?.results.forgetEpisode() }
         }
     }
 

@@ -12,27 +12,18 @@ public struct CanaryAnalysis: Sendable {
     /// Keeps a factor from absurd counters within the range of `Int`.
     private static let largestFactor = 1e6
     /// The time from the first failed request to a finding.
-    private static let findingDelay = Duration.seconds(10)
+    private static let findingDelay = Duration.seconds(15)
     /// Users count as answered for this time after their last token.
     private static let userMemory = Duration.seconds(60)
 
-    private struct Moment: Hashable {
-        let instant: Instant
-        let wall: WallTime
-    }
-
     private var health: [ShardID: Health] = [:]
-    /// The failures that the last leader had found, and about which the tests of this one have said nothing yet.
-    private var inherited: [ShardID: Health]
-    /// Since when each engine has had the blame, and when it last had it.
-    private var blamed: [ShardID: (since: Instant, last: Instant)] = [:]
-    private var slowSince: [ShardID: Moment] = [:]
+    private var slowSince: [ShardID: WallTime] = [:]
     /// The engines that are not verified, each with what its tests get.
     private var unverified: [ShardID: TestReport] = [:]
     private var delays: [ShardID: TestReport.Delay] = [:]
     public private(set) var warnings: [CanaryWarning] = []
 
-    public init(inherited: [ShardID: Health] = [:]) { self.inherited = inherited }
+    public init() {}
 
     /// By rank 0.
     public subscript(shard: ShardID) -> Health { health[shard] ?? .unknown }
@@ -40,8 +31,9 @@ public struct CanaryAnalysis: Sendable {
     /// `hasPassed`: whether the agreed state says that this generation has answered a test.
     public func report(of shard: ShardID, hasPassed: Bool) -> TestReport {
         var report = unverified[shard] ?? TestReport(hasPassed ? .passed : .pending)
-        if case .neverAnswered = self[shard] { report.result = .failing }
-        if self[shard].finding == nil { report.delay = delays[shard] }
+        // The first request of an engine may wait for a compiler.
+        if case .neverAnswered(let finding) = self[shard], finding.work == nil { report.result = .failing }
+        if self[shard].toldFinding == nil { report.delay = delays[shard] }
         report.overrulesProbe = self[shard].overrulesProbe
         return report
     }
@@ -51,19 +43,19 @@ public struct CanaryAnalysis: Sendable {
         unverified = [:]
         delays = [:]
         warnings = []
-        blamed = blamed.filter { now - $0.value.last < Self.findingDelay * 2 }
         let subjects = canary.subjects.values.sorted { $0.engine.shard < $1.engine.shard }
         creditUnrouted(subjects, canary, timing, at: now)
         // A result counts until the next one is overdue.
-        let longestPause = (timing.canaryInterval ?? .zero) * Canary.intervalsAfterWait
-        let memory = longestPause + CanaryCall.longestWait * 2
-        let tests = canary.tests.sorted { $0.key < $1.key }.filter { now - $0.value.resultAt < memory }
-        for (route, test) in tests { credit(route, test) }
+        let interval = timing.canaryInterval ?? .zero
+        let memory = interval * TestSchedule.intervalsForRouter + CanaryCall.longestWait * 2
+        let tests = canary.tests.sorted { $0.key < $1.key }.filter { now - $0.value.results.resultAt < memory }
+        for (route, test) in tests { credit(route, test.results) }
         creditAnswersToUsers(subjects, at: now)
-        compareSpeeds(subjects, at: now, wall: wall)
-        for (route, test) in tests { assignBlame(route, test, canary, at: now) }
-        keepInherited(canary)
+        for (route, test) in tests { assignBlame(route, test.results, canary, at: now) }
+        for subject in subjects { keepFinding(of: subject, canary, at: now, wall: wall) }
+        compareSpeeds(subjects, since: now.earlier(by: interval * 2 + CanaryCall.longestWait), at: now, wall: wall)
         markUnknownAnswers(subjects, canary)
+        for (route, test) in tests { markLongFailures(route, test, canary) }
         warn(subjects, canary)
     }
 
@@ -87,14 +79,15 @@ public struct CanaryAnalysis: Sendable {
         }
     }
 
-    /// An engine with several passing routes is healthy for the shortest of their times.
-    private mutating func credit(_ route: CanaryRoute, _ test: RouteTest) {
-        if test.outcome == .busy, let wait = test.wait { delays[wait.engine] = wait.delay }
-        for shard in route.engines {
-            if test.outcome == .passed, let since = test.healthySince {
-                if case .healthy(let time) = self[shard], time <= test.resultAt - since { continue }
-                health[shard] = .healthy(for: test.resultAt - since)
-            } else if self[shard] == .unknown, test.outcome != .refused {
+    /// The best route of an engine counts.
+    private mutating func credit(_ route: CanaryRoute, _ results: RouteResults) {
+        if results.outcome == .busy, let wait = results.wait { delays[wait.engine] = wait.delay }
+        for shard in route.engines where self[shard] != .healthy {
+            if results.episode == nil, results.outcome == .passed {
+                health[shard] = .healthy
+            } else if results.episode == nil, results.isSaturated {
+                health[shard] = .saturated
+            } else if self[shard] == .unknown, results.outcome != .refused {
                 health[shard] = .busy
             }
         }
@@ -102,23 +95,29 @@ public struct CanaryAnalysis: Sendable {
 
     // MARK: - Failing routes
 
-    private mutating func assignBlame(_ route: CanaryRoute, _ test: RouteTest, _ canary: Canary, at now: Instant) {
-        guard let streak = test.streak, streak.isConfirmed else { return }
-        let isRefused = test.outcome == .refused
+    private mutating func assignBlame(
+        _ route: CanaryRoute, _ results: RouteResults, _ canary: Canary, at now: Instant
+    ) {
+        guard let episode = results.told else { return }
+        let isRefused = results.outcome == .refused
         // A router refuses requests while it lacks workers, and its probe tells that.
         if route.isEntry, isRefused { return }
-        guard let blame = FailingRoute(route: route, streak: streak, canary: canary, now: now).blame else { return }
-        guard let subject = canary.subjects[blame.engine] else { return }
-        let finding = CanaryFinding(
-            route: route.engines.map(\.group), rank: streak.call.rank, streak.symptom,
-            blame.evidence, since: streak.lastGood)
+        let failing = FailingRoute(route: route, episode: episode, canary: canary, now: now)
+        guard let blame = failing.blame, let subject = canary.subjects[blame.engine] else { return }
         let engine = subject.engine
-        let hasPassed = route.isEntry ? subject.hasPassed : engine.isTestable
-        // If no test has ever passed, the tests may be what is wrong.
-        let isTestTrusted = hasPassed && !isRefused
+        let isOfPath = blame.evidence == .otherServes && failing.servesOthers(blame.engine)
+        let haveUsersTokens = canary.sides(of: route).allSatisfy(\.engine.answersUsers)
+        var finding = CanaryFinding(episode, on: route, blame.evidence)
+        finding.silentNode = engine.silentNode
+        if isOfPath || (haveUsersTokens && !finding.symptom.isWrongText && !episode.last.isDirect) {
+            finding.isPartial = true
+        }
+        let isTestTrusted = subject.trustsTests && !isRefused
         let answersUsers = canary.subjects[route.generator]?.hasAnsweredUsers(within: Self.userMemory, at: now) == true
         if isTestTrusted || engine.awaitsTest {
-            markFailing(blame.engine, finding, streak, until: test.resultAt, at: now)
+            let isKindTrusted = !episode.call.kind.isLong || canary.key.trustsLongTests(engine)
+            let addsBadTime = episode == results.episode && finding.work != .unclear && isKindTrusted && !isOfPath
+            markFailing(blame.engine, finding, addsBadTime ? Self.period(of: episode) : nil)
         } else if isRefused || answersUsers {
             markUnverified(blame.engine, finding.symptom)
         } else {
@@ -126,43 +125,41 @@ public struct CanaryAnalysis: Sendable {
         }
     }
 
-    /// An engine with several failing routes keeps the finding with the longest proof, and then the oldest one.
-    private mutating func markFailing(
-        _ shard: ShardID, _ finding: CanaryFinding, _ streak: RouteTest.FailureStreak, until resultAt: Instant,
-        at now: Instant
-    ) {
-        // The route may have failed for long because of its other side, so only the time since `blamedSince` counts.
-        let blamedSince = blamed[shard]?.since ?? now.earlier(by: max(streak.last.age, Self.findingDelay))
-        blamed[shard] = (since: blamedSince, last: now)
-        let duration = resultAt - max(streak.since, blamedSince)
-        let proven = streak.provenSince.map { resultAt - max($0, blamedSince) } ?? .zero
-        if case .failing(let other, let otherDuration, let otherProven) = self[shard], !other.isSlow {
-            let isOtherStronger = (otherProven, otherDuration) >= (proven, duration)
-            if isOtherStronger { return }
-        }
-        health[shard] = .failing(finding, for: duration, provenFor: proven)
+    /// The route may have failed for long because of its other side. So only the time of the last failure counts.
+    private static func period(of episode: Episode) -> BadPeriod {
+        let end = episode.failedAt
+        let start = end.earlier(by: max(episode.last.age, findingDelay)).notBefore(episode.since)
+        return BadPeriod(span: min(start, end)...end, isProven: episode.last.isProof, age: end - episode.since)
     }
 
-    /// A change of the leader repairs nothing. So an inherited failure lasts until a route of its engine has a verdict.
-    private mutating func keepInherited(_ canary: Canary) {
-        inherited = inherited.filter { shard, _ in
-            !canary.tests.contains { route, test in route.engines.contains(shard) && hasVerdict(route, test) }
+    /// An engine with several failing routes keeps the finding with a proof, and then the one that has lasted longest.
+    private mutating func markFailing(_ shard: ShardID, _ finding: CanaryFinding, _ period: BadPeriod?) {
+        func strength(_ period: BadPeriod?) -> (Int, Duration) {
+            period.map { ($0.isProven ? 2 : 1, $0.age) } ?? (0, .zero)
         }
-        // Without a route, no test could refute the failure. A router gets its route only after its first report.
-        for (shard, failure) in inherited where canary.tests.keys.contains(where: { $0.engines.contains(shard) }) {
-            health[shard] = failure
-        }
+        if case .failing(_, let other) = self[shard], strength(other) >= strength(period) { return }
+        health[shard] = .failing(finding, period)
     }
 
-    /// Whether the route works or refuses its tests, or one of its engines has the blame.
-    private func hasVerdict(_ route: CanaryRoute, _ test: RouteTest) -> Bool {
-        if [.passed, .refused].contains(test.outcome) || test.wait?.delay == .saturated { return true }
-        return route.engines.contains { shard in
-            switch self[shard] {
-            case .failing, .neverAnswered: true
-            case .unknown, .healthy, .busy: unverified[shard] != nil
-            }
+    /// Neither an election nor the return of a node repairs anything. So the agreed finding lasts until a test passes,
+    /// users get tokens, or another engine has the blame.
+    private mutating func keepFinding(of subject: Subject, _ canary: Canary, at now: Instant, wall: WallTime) {
+        let engine = subject.engine
+        guard engine.finding?.isSlow == false || engine.silentNode != nil else { return }
+        guard self[engine.shard].toldFinding == nil, unverified[engine.shard] == nil else { return }
+        var finding = engine.finding ?? CanaryFinding(route: [engine.shard.group], .timeout, .alone, since: wall)
+        finding.silentNode = engine.silentNode
+        let doesWorkDisprove = finding.work == .unclear || (subject.hasTokens(at: now) && !finding.symptom.isWrongText)
+        let tests = canary.tests.filter { $0.key.engines.contains(engine.shard) }
+        let isRefuted = tests.contains { route, test in
+            let results = test.results
+            if results.outcome == .refused { return true }
+            if results.told != nil, route.engines.contains(where: { self[$0].toldFinding != nil }) { return true }
+            return results.episode == nil && (results.outcome == .passed || (results.isSaturated && doesWorkDisprove))
         }
+        // Without a route, no test could refute the finding.
+        guard !tests.isEmpty, !isRefuted else { return }
+        health[engine.shard] = subject.trustsTests ? .failing(finding, nil) : .neverAnswered(finding)
     }
 
     private mutating func markUnverified(_ shard: ShardID, _ symptom: CanaryFinding.Symptom?) {
@@ -174,36 +171,44 @@ public struct CanaryAnalysis: Sendable {
     // MARK: - Slow groups
 
     /// The engines measure their passes themselves, so queues do not count.
-    private mutating func compareSpeeds(_ subjects: [Subject], at now: Instant, wall: WallTime) {
+    private mutating func compareSpeeds(_ subjects: [Subject], since horizon: Instant, at now: Instant, wall: WallTime)
+    {
         let before = slowSince
         slowSince = [:]
-        for subject in subjects {
+        let working = subjects.filter { [.healthy, .saturated].contains(self[$0.engine.shard]) }
+        for subject in subjects where self[subject.engine.shard].toldFinding?.answers != .no {
             let engine = subject.engine
             // SGLang times a lone pass through all stages of a pipeline, and one of many through one stage.
             let stages = engine.role == .decode ? 1 : engine.shape.pipelineStages
             let limit = max(Self.slowFactor, 2 * Double(stages))
-            guard let factor = slowdown(of: subject, among: subjects), factor >= limit else { continue }
-            let since = before[engine.shard] ?? Moment(instant: now, wall: wall)
+            guard let factor = slowdown(of: subject, among: working, since: horizon), factor >= limit else { continue }
+            let since = before[engine.shard] ?? wall
             slowSince[engine.shard] = since
             let finding = CanaryFinding(
-                route: [engine.shard.group], .slow(factor: Int(min(factor, Self.largestFactor))), .alone,
-                since: since.wall)
-            let time = (now - since.instant).flooredToSeconds
-            health[engine.shard] = .failing(finding, for: time, provenFor: time)
+                route: [engine.shard.group], .slow(factor: Int(min(factor, Self.largestFactor))), .alone, since: since)
+            health[engine.shard] = .failing(finding, BadPeriod(span: now.earlier(by: Self.findingDelay)...now))
         }
     }
 
     /// How many times as slow as its median peer an engine is. Nil if it is fast, or cannot be compared.
-    private func slowdown(of subject: Subject, among subjects: [Subject]) -> Double? {
+    private func slowdown(of subject: Subject, among working: [Subject], since horizon: Instant) -> Double? {
+        func recentPaces(_ subject: Subject) -> [Pace] {
+            // A slow engine needs long for its next pass.
+            subject.progress.paces.filter { (horizon - $0.time).inSeconds <= $0.seconds * 2 }
+        }
         let engine = subject.engine
-        let paces = subject.progress.paces
+        let paces = recentPaces(subject)
         // One slow pass may be the first use of a kernel. It counts only against an engine that awaits its test.
         let neededPaces = engine.awaitsTest ? 1 : 2
         guard paces.count >= neededPaces, let last = paces.last, last.seconds > Self.fastPassSeconds else { return nil }
-        let peers = subjects.filter { $0.engine.isPeer(of: engine) }.compactMap(\.progress.paces.last)
+        let peers = working.filter { $0.engine.isPeer(of: engine) }.map(recentPaces).filter { !$0.isEmpty }
         guard !peers.isEmpty else { return nil }
-        let median = (peers.count - 1) / 2
-        let factors = paces.suffix(neededPaces).map { pace in peers.map(pace.slowdown).sorted()[median] }
+        let factors = paces.suffix(neededPaces).map { pace in
+            let alike = peers.compactMap {
+                $0.reversed().min { abs($0.units - pace.units) < abs($1.units - pace.units) }
+            }
+            return alike.map(pace.slowdown).sorted()[(alike.count - 1) / 2]
+        }
         return factors.min()
     }
 
@@ -217,9 +222,23 @@ public struct CanaryAnalysis: Sendable {
         }
     }
 
+    /// An upgrade of the agent must not make a deployment unverified, so it gets only a warning then.
+    private mutating func markLongFailures(_ route: CanaryRoute, _ test: RouteTest, _ canary: Canary) {
+        guard test.longFailures.count > 1, let engine = canary.subjects[route.generator]?.engine else { return }
+        let finding = CanaryFinding(test.longFailures[0], on: route, .alone)
+        if engine.predatesLongTests {
+            if warnings.isEmpty { warnings.append(.neverPassed(finding)) }
+        } else if !canary.key.trustsLongTests(engine), unverified[engine.shard] == nil {
+            markUnverified(engine.shard, finding.symptom)
+            unverified[engine.shard]?.isLong = true
+        }
+    }
+
     private mutating func warn(_ subjects: [Subject], _ canary: Canary) {
         let isUnstable = canary.tests.contains { route, test in
-            guard test.outcome == .passed, let engine = canary.subjects[route.generator]?.engine else { return false }
+            guard test.results.outcome == .passed, let engine = canary.subjects[route.generator]?.engine else {
+                return false
+            }
             return canary.key.isUnstable(engine, turn: test.turn)
         }
         if isUnstable { warnings.append(.unknownAnswers(areStable: false)) }
@@ -231,5 +250,17 @@ public struct CanaryAnalysis: Sendable {
             guard let (rank, found) = subject.progress.collapses.min(by: { $0.key < $1.key }) else { continue }
             warnings.append(.draftsRejected(subject.engine.shard.group, rank: rank, found))
         }
+    }
+}
+
+extension CanaryFinding {
+    init(_ episode: Episode, on route: CanaryRoute, _ evidence: Evidence) {
+        let last = episode.last
+        self.init(
+            route: route.engines.map(\.group), rank: episode.call.rank, last.symptom, evidence, since: episode.lastGood)
+        isPartial = episode.isPartial
+        isLong = episode.call.isLong
+        isRankStalled = last.isRankStalled
+        work = last.work
     }
 }

@@ -22,6 +22,14 @@ public struct CanaryCall: Codable, Hashable, Sendable {
     public var prefillRank: Int?
     /// How often the prompt repeats its words. A leader of 2.0.0 sends nil, and means three times without a prefix.
     public var repetitions: Int?
+    /// Whether the prompt has ``TestQuestion/longRepetitions``, and must miss the prefix cache.
+    public var isLong: Bool?
+    /// Whether to read the signs, and send no request. An agent of 2.1.0 drops both members, and sends a short test.
+    public var readsOnly: Bool?
+
+    var kind: TestKind { TestKind(slot: slot, rank: rank, isLong: isLong == true) }
+    /// The place of its answer in ``TestQuestion/knownAnswers``.
+    var answerIndex: Int { kind.isLong ? TestQuestion.all.count : question }
 
     public static let slotLimit = 1024
 
@@ -63,6 +71,9 @@ public struct CanaryAnswer: Codable, Hashable, Sendable {
         /// True if `reply` only says that the queue is full, or that the request has waited too long.
         public var isOverloaded: Bool?
 
+        /// Whether the engine takes no such request, however much room it has.
+        var isRefused: Bool { if case .refused = reply { isOverloaded != true } else { false } }
+
         public init(_ reply: Reply? = nil, earlier: EngineSigns? = nil, signs: EngineSigns? = nil) {
             self.reply = reply
             self.earlier = earlier
@@ -94,6 +105,14 @@ public struct TestQuestion: Sendable {
         ["red", "dog", "tree", "milk"], ["fish", "moon", "door", "green", "hand"],
         ["book", "rain", "king", "salt", "blue", "car"],
     ].map(TestQuestion.init)
+
+    /// The question of a long test. Its 2,160 tokens are more than the `index_topk` of GLM-5, which is 2,048. Only
+    /// then does sparse attention select tokens.
+    static let long = 2
+    public static let longRepetitions = 360
+
+    /// The right answer to each question, and then that to the long test.
+    public static let knownAnswers = (all + [all[long]]).map(\.knownAnswer)
 
     /// The length of an answer. Prefill computes only its first token.
     public static let tokens = 6

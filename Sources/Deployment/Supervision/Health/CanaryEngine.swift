@@ -14,13 +14,18 @@ public struct CanaryEngine: Codable, Hashable, Sendable {
     public var hasRandomWeights = false
     /// Whether its revision or an earlier one has answered a test. If not, the tests may be what is wrong.
     public var isTestable = false
+    /// Whether it has passed a test of any leader.
+    public var hasPassed: Bool?
     /// Whether it must pass before it gets requests, or before its revision may stay.
     public var awaitsTest = false
     public var shape = PassShape()
     public var blocked: CanaryFinding.Evidence?
     public var failsProbe = false
-    /// The DP ranks whose transfers have just failed, or for which it was ejected.
+    /// The DP ranks whose transfers have just failed.
     public var failingRanks: [Int] = []
+    /// See ``BadTime/finding`` and ``BadTime/silentNode``.
+    public var finding: CanaryFinding?
+    public var silentNode: NodeID?
     /// Whether the last reading of its metrics has shown new output for users.
     public var answersUsers = false
     /// Rises while its processes tokenize, compile or write files. Nil while an agent of the group is away.
@@ -31,7 +36,10 @@ public struct CanaryEngine: Codable, Hashable, Sendable {
     var role: Role { shard.group.role ?? .mixed }
 
     /// Whether its next test is urgent.
-    var isInDoubt: Bool { awaitsTest || isStopped || failsProbe }
+    var isInDoubt: Bool { awaitsTest || isStopped || failsProbe || finding != nil }
+
+    /// Whether its answers were verified by 2.1.0 or earlier, and no long test has passed since.
+    var predatesLongTests: Bool { rightAnswers.count == TestQuestion.all.count }
 
     /// Whether the two engines should be equally fast.
     func isPeer(of other: CanaryEngine) -> Bool {
@@ -80,7 +88,7 @@ struct Subject: Hashable, Sendable {
     /// When it last had a route.
     var routedAt: Instant?
     var passes = 0
-    private(set) var processesWorkedAt: Instant?
+    private var processesWorkedAt: Instant?
     private var answeredUsersAt: Instant?
 
     init(_ engine: CanaryEngine) {
@@ -96,17 +104,40 @@ struct Subject: Hashable, Sendable {
         engine = new
     }
 
-    var hasPassed: Bool { passes > 0 }
+    var hasPassed: Bool { passes > 0 || engine.hasPassed == true }
+    /// If no test has ever passed, the tests may be what is wrong.
+    var trustsTests: Bool { engine.role == .router ? hasPassed : engine.isTestable }
 
     func processesWork(at now: Instant) -> Bool {
         guard let processesWorkedAt else { return false }
         return now - processesWorkedAt <= Self.processMemory
     }
 
-    /// How long neither its schedulers nor its other processes have worked.
-    func idleTime(at now: Instant) -> Duration {
-        guard let processesWorkedAt else { return progress.stillFor }
-        return min(progress.stillFor, now - processesWorkedAt)
+    /// What may explain that it gives no token.
+    func explanation(at now: Instant) -> TestReport.Delay {
+        let mayBeInPass = progress.isBlind || (progress.isInPass && !isFrozen)
+        return processesWork(at: now) && !mayBeInPass ? .processesWork : .unclear
+    }
+
+    /// Whether its users get tokens or answers now.
+    func hasTokens(at now: Instant) -> Bool {
+        engine.answersUsers || progress.hasOutput(since: now.earlier(by: RouteTest.nextWait * 2))
+    }
+
+    /// Whether a test would take the place of a user.
+    var isFull: Bool {
+        guard let signs = progress.signs else { return false }
+        return engine.role == .prefill ? signs.hasQueue : !signs.ranks.contains(where: \.hasRoom)
+    }
+
+    /// Whether its signs show work for users on each DP rank that has requests. Only its text is then unknown.
+    func servesUsers(since horizon: Instant) -> Bool {
+        let hasStalledRank = progress.signs?.ranks.contains {
+            $0.admitsNothing && !progress.hasComputed(since: horizon, rank: $0.number)
+        }
+        if progress.losesOutput || progress.losesTransfers || isFrozen { return false }
+        if progress.isInUsualPass { return true }
+        return hasStalledRank == false && (progress.hasOutput(since: horizon) || progress.hasComputed(since: horizon))
     }
 
     func hasAnsweredUsers(within time: Duration, at now: Instant) -> Bool {

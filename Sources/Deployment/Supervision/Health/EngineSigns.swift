@@ -48,7 +48,14 @@ public struct EngineSigns: Codable, Hashable, Sendable {
         public init() {}
 
         /// Whether one more request can run. Without a known `limit`, only an idle rank has room.
-        var hasRoom: Bool { running < (limit ?? 1) }
+        var hasRoom: Bool {
+            // A prompt that is being computed shows only by its cache.
+            let requests = max(running &+ held, usedTokens > EngineProgress.testTokens ? 1 : 0)
+            return queued == 0 && requests < (limit ?? 1)
+        }
+
+        var admitsNothing: Bool { queued > 0 && running == 0 && held == queued && sending == 0 }
+        var isEmpty: Bool { running == 0 && held == 0 && sending == 0 && usedTokens == 0 }
     }
 
     /// Empty if only the metrics could be read.
@@ -81,8 +88,10 @@ public struct EngineSigns: Codable, Hashable, Sendable {
 /// The mean forward pass between two readings.
 struct Pace: Hashable, Sendable {
     let seconds, units: Double
+    let time: Instant
 
-    fileprivate init?(from old: EngineSigns.Work, to new: EngineSigns.Work) {
+    fileprivate init?(from old: EngineSigns.Work, to new: EngineSigns.Work, at time: Instant) {
+        self.time = time
         let steps = Double(new.steps) - Double(old.steps)
         guard steps > 0, new.units > old.units else { return nil }
         seconds = (Double(new.microseconds) - Double(old.microseconds)) / 1e6 / steps
@@ -105,8 +114,8 @@ struct EngineProgress: Hashable, Sendable {
     static let longestPass = Duration.seconds(300)
     /// SGLang sends the tokens of a request that does not stream only every 50 steps.
     private static let stepsWithoutOutput = 120
-    /// A test request never holds more tokens of a prefill rank.
-    private static let testTokens = 256
+    /// A short test never holds more tokens of a rank.
+    fileprivate static let testTokens = 256
     /// The tokens a second that the slowest working transfer sends. That is about 200 MB.
     private static let slowestTransfer = 2000.0
     /// The requests in all steps from which the acceptance of draft tokens is computed.
@@ -170,15 +179,15 @@ struct EngineProgress: Hashable, Sendable {
         // With metrics, `readMetrics` sees the end of a transfer. Without them, only a shorter queue shows it.
         let hasEndedTransfer = output == nil && new.sending < old.sending
         if old.sending == 0 || hasEndedTransfer { sentAt = time }
-        readPaces(from: old, to: new)
+        readPaces(from: old, to: new, at: time)
         for rank in new.ranks { readAcceptance(of: rank) }
         signs = new
         readAt = time
     }
 
-    private mutating func readPaces(from old: EngineSigns, to new: EngineSigns) {
-        let promptPace = Pace(from: old.prefill, to: new.prefill)
-        let ownPace = role == .prefill ? promptPace : Pace(from: old.decode, to: new.decode)
+    private mutating func readPaces(from old: EngineSigns, to new: EngineSigns, at time: Instant) {
+        let promptPace = Pace(from: old.prefill, to: new.prefill, at: time)
+        let ownPace = role == .prefill ? promptPace : Pace(from: old.decode, to: new.decode, at: time)
         if let ownPace { paces = paces.suffix(1) + [ownPace] }
         let isFirstReading = old.ranks.isEmpty
         if let promptPace, !isFirstReading, promptPace.units > Double(Self.testTokens) {
@@ -293,6 +302,13 @@ struct EngineProgress: Hashable, Sendable {
 
     /// Only the counters tell how long a pass may take.
     var isInPass: Bool { isStill && mayCompute && !isBlind }
+
+    /// Whether it is in a pass such as it has made before. Until it has made a large one, it must show a request.
+    var isInUsualPass: Bool {
+        guard isInPass, role != .decode else { return isInPass }
+        guard let longest = largePasses.map(\.seconds).max() else { return signs?.ranks.allSatisfy(\.isEmpty) == false }
+        return stillFor.inSeconds <= longest * Self.passTolerance
+    }
 
     /// Whether prefill sends caches, and the oldest transfer is not overdue.
     var isSending: Bool {

@@ -1,76 +1,85 @@
-// Finds the side of a failing route that is to blame. The rules stand in the order of the strength of their evidence.
+// Finds the smallest part that explains the recent results of a failing route and of its siblings. The rules stand in
+// the order of the strength of their evidence.
 
 import Base
 
-/// A route with a failure streak, and the other routes through its engines.
+/// A route whose tests fail, and the other routes through its engines.
 struct FailingRoute {
-    private typealias Sibling = (route: CanaryRoute, test: RouteTest)
-
     let route: CanaryRoute
-    let streak: RouteTest.FailureStreak
+    let episode: Episode
     let canary: Canary
     let now: Instant
 
     /// Nil while other routes may still show which side is to blame.
-    var blame: RouteTest.Blame? {
-        guard let suspect else { return nil }
-        // An engine that works for its users is not to blame, whatever the other routes suggest.
-        if suspect.engine == streak.last.working, let other = route.engines.first(where: { $0 != suspect.engine }) {
-            return streak.blame ?? .init(other, .unexplained)
+    var blame: Blame? {
+        if let returned = canary.sides(of: route).first(where: { $0.engine.silentNode != nil }) {
+            return Blame(returned.engine.shard, .alone)
         }
-        return suspect
-    }
-
-    private var suspect: RouteTest.Blame? {
-        if streak.last.isDirect { return streak.blame }
-        let siblings: [Sibling] = canary.siblings(of: route).compactMap { other in
-            canary.tests[other].map { (route: other, test: $0) }
-        }
-        if let prefill = route.prefill { return suspectInPair(prefill: prefill, siblings) }
+        if episode.last.isDirect { return episode.last.blame }
+        if let prefill = route.prefill { return blameInPair(prefill: prefill) }
         if route.isEntry {
             // A router also fails when its engines do, so they must have passed since.
-            let areEnginesTested = !siblings.isEmpty && siblings.allSatisfy { $0.test.resultAt > streak.since }
-            guard areEnginesTested, canary.areEnginesIdle(at: now) else { return nil }
+            let tests = canary.siblings(of: route).compactMap { canary.tests[$0]?.results }
+            let mayFollowEngines = tests.contains {
+                $0.resultAt <= episode.since || $0.isFailing || (episode.isRelapse && $0.past != nil)
+            }
+            guard !tests.isEmpty, !mayFollowEngines, canary.areEnginesIdle(at: now) else { return nil }
         }
-        return .init(route.generator, .alone)
+        return Blame(route.generator, .alone)
     }
 
-    private func suspectInPair(prefill: ShardID, _ siblings: [Sibling]) -> RouteTest.Blame? {
-        func otherTests(of engine: ShardID) -> [RouteTest] {
-            siblings.filter { $0.route.engines.contains(engine) }.map(\.test)
+    private func otherTests(of engine: ShardID) -> [RouteTest] {
+        canary.siblings(of: route).filter { $0.engines.contains(engine) }.compactMap { canary.tests[$0] }
+    }
+
+    /// Whether an engine does with another partner what fails on this route.
+    func servesOthers(_ engine: ShardID) -> Bool {
+        let isOfConnection = episode.last.blame?.evidence == .unreachable
+        // A fault of one DP rank, or of long prompts, does not show in other tests.
+        let kinds = isOfConnection ? [TestKind(slot: 0)] : [episode.first, episode.call.kind]
+        let hasTokens = canary.subjects[engine]?.hasTokens(at: now) == true
+        return otherTests(of: engine).contains { test in
+            guard !test.results.isFailing else { return false }
+            if isOfConnection, hasTokens, test.results.isSaturated { return true }
+            return kinds.contains {
+                let rank = engine == route.generator ? $0.rank : nil
+                return test.results.hasPassed(after: episode.since, rank: rank, isLong: $0.isLong)
+            }
         }
-        // A fault of one DP rank does not show on the others, so only a pass on the failing rank counts.
-        let decodeServes = otherTests(of: route.generator).contains { test in
-            let passedAt = test.passedAt[streak.call.rank] ?? .zero
-            return test.streak == nil && passedAt > streak.since
-        }
-        if decodeServes { return .init(prefill, .otherServes) }
+    }
 
-        let awaitsComparison = siblings.contains { $0.test.askedSlot != nil }
-        if awaitsComparison, now - streak.since < CanaryCall.longestWait { return nil }
+    private func blameInPair(prefill: ShardID) -> Blame? {
+        if servesOthers(route.generator) { return Blame(prefill, .otherServes) }
+        let awaitsComparison = route.engines.flatMap(otherTests).contains { $0.asked != nil }
+        if awaitsComparison, now - episode.since < CanaryCall.longestWait { return nil }
+        if servesOthers(prefill) { return Blame(route.generator, .otherServes) }
 
-        let prefillServes = otherTests(of: prefill).contains { $0.outcome == .passed && $0.resultAt > streak.since }
-        if prefillServes { return .init(route.generator, .otherServes) }
+        let suspect = engineThatFailsWithAll.map { Blame($0, .failsWithAll) } ?? suspectBySigns(prefill: prefill)
+        // An engine that works for its users is not to blame for a timeout.
+        guard suspect.engine == episode.last.working else { return suspect }
+        return episode.last.blame ?? Blame(suspect.engine == prefill ? route.generator : prefill, .unexplained)
+    }
 
-        let failingWithAll = route.engines.filter { engine in
+    private var engineThatFailsWithAll: ShardID? {
+        let engines = route.engines.filter { engine in
             let tests = otherTests(of: engine)
-            return !tests.isEmpty && tests.allSatisfy { $0.streak != nil }
+            return !tests.isEmpty && tests.allSatisfy(\.results.isFailing)
         }
-        if failingWithAll.count == 1, streak.blame?.evidence != .neverScheduled {
-            return .init(failingWithAll[0], .failsWithAll)
-        }
-        return suspectWithoutComparison(prefill: prefill)
+        return engines.count == 1 && episode.last.blame?.evidence != .neverScheduled ? engines[0] : nil
     }
 
     /// The other routes show nothing. An engine is more likely at fault if it fails its probes, or has never passed.
-    private func suspectWithoutComparison(prefill: ShardID) -> RouteTest.Blame {
+    private func suspectBySigns(prefill: ShardID) -> Blame {
+        let last = episode.last
+        // A rank also admits nothing while it cannot reach prefill. Then no other rank can either.
+        if last.isRankStalled, episode.isPartial || last.working == prefill { return Blame(route.generator, .alone) }
         let neverPassed = canary.sides(of: route).filter { !$0.hasPassed }.map(\.engine)
         let awaitingTest = neverPassed.filter(\.awaitsTest)
-        let isEvidenceWeak = [nil, .reportsError, .computesWrongToken].contains(streak.blame?.evidence)
-        if awaitingTest.count == 1, isEvidenceWeak { return .init(awaitingTest[0].shard, .neverPassed) }
-        if let blame = streak.blame { return blame }
+        let isEvidenceWeak = [nil, .reportsError, .computesWrongToken].contains(last.blame?.evidence)
+        if awaitingTest.count == 1, isEvidenceWeak { return Blame(awaitingTest[0].shard, .neverPassed) }
+        if let blame = last.blame { return blame }
         let failingProbes = canary.sides(of: route).map(\.engine).filter(\.failsProbe)
         let doubtful = [failingProbes, neverPassed].first { $0.count == 1 }
-        return .init(doubtful?[0].shard ?? prefill, .unexplained)
+        return Blame(doubtful?[0].shard ?? prefill, .unexplained)
     }
 }

@@ -6,25 +6,30 @@ public import Base
 public enum Health: Hashable, Sendable {
     /// The tests say nothing, so its health probe decides.
     case unknown
-    /// It has given right answers for this time.
-    case healthy(for: Duration)
-    /// Nothing speaks against it, but its test still waits: behind users, or for a partner that fails.
+    /// Its last test has passed.
+    case healthy
+    /// Its test waits behind users, and its passes advance.
+    case saturated
+    /// Nothing speaks against it or for it: its test has no result yet, or its partner fails.
     case busy
-    /// Its tests have failed for this time. For the last part of it, `provenFor`, nothing in the engine has worked.
-    case failing(CanaryFinding, for: Duration, provenFor: Duration)
+    /// The period is nil if the finding adds no bad time now.
+    case failing(CanaryFinding, BadPeriod?)
     /// Its tests fail, and no user gets an answer. No revision has answered a test, so a restart would not help.
     case neverAnswered(CanaryFinding)
 
     public var finding: CanaryFinding? {
-        if case .failing(let finding, _, _) = self { finding } else { nil }
+        if case .failing(let finding, _) = self { finding } else { nil }
     }
+
+    /// The finding, also if the tests may be what is wrong.
+    var toldFinding: CanaryFinding? { if case .neverAnswered(let finding) = self { finding } else { finding } }
 
     /// Whether the health probe does not count, and so need not generate. It may still confirm a frozen scheduler.
     public var overrulesProbe: Bool {
         switch self {
         case .unknown: false
         case .neverAnswered(let finding): !finding.evidence.isDirect
-        case .healthy, .busy, .failing: true
+        case .healthy, .saturated, .busy, .failing: true
         }
     }
 }
@@ -49,6 +54,8 @@ public struct TestReport: Codable, Hashable, Sendable {
     public var result: Result
     /// What the tests of an unverified engine get, if that is known.
     public var symptom: CanaryFinding.Symptom?
+    /// Whether only the long tests get that.
+    public var isLong: Bool?
     public var delay: Delay?
     /// See ``Health/overrulesProbe``.
     public var overrulesProbe = false
@@ -65,6 +72,8 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
         case wrongText(String, expected: TestQuestion.Gist)
         /// Its passes take so many times as long as those of its peers.
         case slow(factor: Int)
+
+        var isWrongText: Bool { if case .wrongText = self { true } else { false } }
     }
 
     public enum Evidence: Codable, Hashable, Sendable {
@@ -90,6 +99,19 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
     /// When the route was last seen to work.
     public let since: WallTime
 
+    // A leader of 2.1.0 sends none of the following.
+
+    /// Whether other requests through the group get right answers.
+    public var isPartial: Bool?
+    /// Whether the test has a long prompt.
+    public var isLong: Bool?
+    /// Whether `rank` has a queue, although it runs nothing and awaits no transfer.
+    public var isRankStalled: Bool?
+    /// What may explain that no token comes. `unclear` may be a long pass, so it adds no bad time.
+    public var work: TestReport.Delay?
+    /// The node of the group that was silent. The group has not answered since.
+    public var silentNode: NodeID?
+
     public init(route: [GroupName], rank: Int? = nil, _ symptom: Symptom, _ evidence: Evidence, since: WallTime) {
         self.route = route
         self.rank = rank
@@ -104,7 +126,12 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
         return route.count > 1 && indirect.contains(evidence)
     }
 
-    /// A slow group still gives right answers.
+    /// Whether the group still gives right answers, at least to some requests.
+    public var answers: Answer {
+        if isSlow || isPartial == true { return .yes }
+        return work == .unclear ? .unknown : .no
+    }
+
     public var isSlow: Bool { if case .slow = symptom { true } else { false } }
 }
 
@@ -121,7 +148,7 @@ public enum CanaryWarning: Codable, Hashable, Sendable {
         }
     }
 
-    /// Only a leader of 2.0.0 sends this.
+    /// Tests fail that the model has never passed.
     case neverPassed(CanaryFinding)
     /// The model does not give the known answers. `areStable`: it always gives the same ones.
     case unknownAnswers(areStable: Bool)

@@ -1,6 +1,6 @@
 // Judges a test that has no answer yet. SGLang has more healthy waits than any list could name. So this file does not
-// ask why the test waits. It asks what shows that an engine does no work, and without such evidence the test goes on
-// waiting.
+// ask why the test waits. It asks whether the engines advance. If they do not, the test fails, and their other signs
+// only say how strong that evidence is.
 
 import Base
 
@@ -67,19 +67,28 @@ struct LateTest {
     }
 
     /// The failure of a test that may not wait any longer.
-    func timeout(of sides: [Side]) -> RouteTest.Failure {
+    func timeout(of sides: [Side]) -> TestFailure {
         let suspect = sides.suspect
-        var failure = RouteTest.Failure(symptom: .timeout, blame: suspect.map { .init($0.shard, $0.evidence) })
+        var failure = TestFailure(symptom: .timeout, blame: suspect.map { Blame($0.shard, $0.evidence) })
         let candidates = suspect.map { [$0] } ?? sides
         failure.isProof = candidates.contains { $0.activity == .stalled && $0.isConclusive }
         failure.working = sides.first { $0.own == .advances }?.shard
         let hasPartnerReplied = answer.call.route.prefill != nil && sides.count == 1
         if let subject = suspect?.subject, failure.isDirect {
-            failure.age = subject.idleTime(at: now)
+            failure.age = subject.progress.stillFor
         } else if hasPartnerReplied {
             failure.blame = .init(sides[0].shard, .otherAnswered)
         }
-        if sides.activity == .unclear { failure.age = now - (test.quietSince ?? now) }
+        failure.isRankStalled = rank?.admitsNothing == true && generator.progress.showsAllRequests
+        if sides.activity == .unclear, !failure.isRankStalled,
+            let holder = sides.holder(isQueuedInDecode: isQueuedInDecode)
+        {
+            let work = (suspect?.own == .unclear ? suspect ?? holder : holder).subject.explanation(at: now)
+            failure.work = work
+            if work == .processesWork { failure.blame = failure.blame ?? Blame(holder.shard, .unexplained) }
+        }
+        let still = sides.filter(\.subject.progress.isStill)
+        if still.count == 1, suspect == nil, sides.count == 2 { failure.blame = Blame(still[0].shard, .unexplained) }
         return failure
     }
 
@@ -129,13 +138,13 @@ struct LateTest {
         if isPrefill { return evidence(againstPrefill: subject, computes: computes) }
         if isEmpty(subject) { return .neverScheduled }
         if test.isAnswerOverdue || progress.losesOutput { return .alone }
-        if computes || progress.isInPass { return nil }
+        if computes || progress.isInUsualPass { return nil }
         return .unexplained
     }
 
     private func evidence(againstPrefill subject: Subject, computes: Bool) -> CanaryFinding.Evidence? {
         let progress = subject.progress
-        if progress.isInPass || progress.isSending { return nil }
+        if progress.isInUsualPass || progress.isSending { return nil }
         if answer.generator.reply != nil || progress.losesTransfers { return .unexplained }
         if computes { return nil }
         return isEmpty(subject) ? .neverScheduled : .unexplained
@@ -144,9 +153,11 @@ struct LateTest {
     /// Whether something works in an engine that does not advance, or may work unseen.
     private func mayWork(_ subject: Subject, despite evidence: CanaryFinding.Evidence) -> Bool {
         if subject.progress.isBlind || subject.processesWork(at: now) { return true }
-        guard evidence == .unexplained, subject.engine.role != .prefill else { return false }
+        guard evidence == .unexplained else { return false }
+        if subject.progress.isInPass { return true }
+        guard subject.engine.role != .prefill else { return false }
         // `isFrozen` soon decides about a snapshot that stands still, so the first failure waits for that.
-        if subject.progress.isStill { return test.streak == nil }
+        if subject.progress.isStill { return test.results.episode == nil }
         // The DP ranks make their passes together, so one may wait for the others.
         return rank?.queued != 0 && subject.advances(since: horizon)
     }
@@ -175,7 +186,7 @@ struct LateTest {
     private func mayWaitForDecode(_ side: Side) -> Bool {
         if side.subject.engine.isStopped || side.evidence == .neverScheduled { return false }
         if overtaken.contains(generator.engine.shard) { return false }
-        guard let rank, isCurrent(generator), !generator.processesWork(at: now) else { return true }
+        guard let rank, isCurrent(generator) else { return true }
         let hasReservedRoom = rank.queued == 0 && rank.held > 0
         return !hasReservedRoom
     }

@@ -1,95 +1,55 @@
-// The test requests of one route, and their results.
+// The test requests of one route: which DP rank gets the next one, and how long the open one has waited.
 
 import Base
 
+/// What a test asks of the engines. A fault may show on only one DP rank, or only with long prompts.
+struct TestKind: Hashable, Sendable {
+    let slot: Int
+    var rank: Int?
+    var isLong = false
+
+    /// Whether this test would meet the fault that the other one has met.
+    func repeats(_ other: TestKind) -> Bool { slot == other.slot && (isLong || !other.isLong) }
+}
+
+/// A request that is open.
+struct TestRequest: Hashable, Sendable {
+    var call: CanaryCall
+    let began: Instant
+    var calledAt: Instant
+    /// Whether another route was asked to test the same DP rank.
+    var isCompared = false
+}
+
 /// What a leader remembers about one route.
 struct RouteTest: Hashable, Sendable {
-    enum Outcome: Hashable, Sendable { case open, passed, busy, failed, refused }
-
-    /// One side of the route, and what speaks against it.
-    struct Blame: Hashable, Sendable {
-        let engine: ShardID
-        let evidence: CanaryFinding.Evidence
-
-        init(_ engine: ShardID, _ evidence: CanaryFinding.Evidence) {
-            self.engine = engine
-            self.evidence = evidence
-        }
-    }
-
-    /// One failed test.
-    struct Failure: Hashable, Sendable {
-        let symptom: CanaryFinding.Symptom
-        var blame: Blame?
-        /// How long the signs have shown it.
-        var age = Duration.zero
-        /// False if the engine may work nevertheless.
-        var isProof = true
-        /// The side that works for its users, and so cannot be to blame.
-        var working: ShardID?
-
-        /// Whether an engine shows its own fault, whatever the other routes do.
-        var isDirect: Bool { blame?.evidence.isDirect == true }
-    }
-
-    /// Failures in a row.
-    struct FailureStreak: Hashable, Sendable {
-        var since: Instant
-        /// Since when each failure was a proof.
-        var provenSince: Instant?
-        let lastGood: WallTime
-        let call: CanaryCall
-        var last: Failure
-        var isRepeated = false
-
-        var symptom: CanaryFinding.Symptom { last.symptom }
-        var blame: Blame? { last.blame }
-        /// One failure may be chance.
-        var isConfirmed: Bool { isRepeated || last.isDirect }
-    }
-
-    /// The request that is open.
-    struct Request: Hashable, Sendable {
-        var call: CanaryCall
-        let began: Instant
-        var calledAt: Instant
-        /// Whether another route was asked to test the same DP rank.
-        var isCompared = false
-    }
-
-    /// The engine for which a healthy test waits.
-    struct Wait: Hashable, Sendable {
-        let engine: ShardID
-        let delay: TestReport.Delay
-    }
-
-    /// The shortest wait for a new request, and the wait after which an open one is examined again.
+    /// The wait for a new request, and the wait after which an open one is examined again.
     private static let firstWait = Duration.seconds(5)
     static let nextWait = Duration.seconds(4)
     /// The steps of the answer, and those by which a snapshot may lag.
     private static let stepsForAnswer = EngineProgress.stepsPerSnapshot + TestQuestion.tokens
 
-    var request: Request?
-    private(set) var outcome = Outcome.open
-    private(set) var resultAt: Instant
-    var streak: FailureStreak?
-    /// The number of requests so far.
+    var request: TestRequest?
+    var results: RouteResults
+    /// The number of requests so far, and the last one.
     private(set) var turn = 0
-    private var slot: Int
-    /// The slot in which another route fails. A test there shows which side is to blame.
-    var askedSlot: Int?
-    var healthySince: Instant?
-    /// When the last request began that each DP rank has passed.
-    private(set) var passedAt: [Int?: Instant] = [:]
-    private var goodAt: Instant?
-    /// The times of the last two requests that have not waited for users.
-    private var times: [Duration] = []
-    /// When the last request began, or the first one of the present `streak`.
+    private(set) var last: TestKind?
+    /// Short and long tests rotate by themselves, so that each rank gets both.
+    private var shortSlot, longSlot: Int
+    /// A test that has failed on another route, or under the last leader. It comes next.
+    var asked: TestKind?
+    /// Whether the last request was another test than the one that fails.
+    private var wasControl = false
+    private(set) var short = TestCost()
+    private(set) var long = TestCost()
+    /// The last two failures of long tests, while the model has never passed one.
+    var longFailures: [Episode] = []
+    /// When a reading last showed a full engine. Nil if the last reading has let a test pass.
+    var fullAt: Instant?
+    /// When the last request began, or the first one of the open episode.
     private(set) var waitsSince: Instant
     /// Since when the route has neither passed nor advanced.
-    private(set) var quietSince: Instant?
-    /// Why the last request has waited. Nil if it has not.
-    private(set) var wait: Wait?
+    private var quietSince: Instant?
     /// The steps of the DP rank when nothing was ahead of the test any more.
     private var stepsAtStart: Int?
     /// Whether the DP rank has made all steps that the test needs.
@@ -97,59 +57,88 @@ struct RouteTest: Hashable, Sendable {
 
     /// Routes with different `offset`s test different DP ranks at a time.
     init(offset: Int, at now: Instant) {
-        slot = offset
-        resultAt = now
+        shortSlot = offset
+        longSlot = offset
+        results = RouteResults(at: now)
         waitsSince = now
     }
 
+    /// Whether short tests pass, and the first long ones have no clear result yet.
+    var awaitsLongTest: Bool {
+        guard short.time != nil, long.time == nil else { return false }
+        return long.lastAt == nil || request?.call.isLong == true || longFailures.count == 1
+    }
+
+    func quietTime(at now: Instant) -> Duration { now - min(quietSince ?? now, results.episode?.since ?? now) }
+
     // MARK: - Requests
 
-    /// Begins a request. It goes to the rank that fails, or else to the next one with room.
-    mutating func begin(_ route: CanaryRoute, _ sides: [Subject], question: Int, at now: Instant) -> CanaryCall {
+    mutating func begin(
+        _ route: CanaryRoute, _ sides: [Subject], question: Int, isLong: Bool, readsOnly: Bool = false, at now: Instant
+    ) -> CanaryCall {
         invariant(request == nil, "the last test request is still open")
-        let ranks = sides.last?.progress.signs?.ranks ?? []
-        let slots = max(1, sides.map { $0.progress.signs?.ranks.count ?? 1 }.max() ?? 1)
-        func rank(_ slot: Int) -> EngineSigns.Rank? {
-            ranks.count > 1 ? ranks[slot % ranks.count] : nil
-        }
-        let rotation = (1...slots).map { (slot + $0) % slots }
-        let failingRanks = sides.last?.engine.failingRanks ?? []
-        let failing = rotation.first { failingRanks.contains(rank($0)?.number ?? 0) }
-        let free = rotation.first { candidate in
-            guard let snapshot = rank(candidate) else { return true }
-            return snapshot.hasRoom
-        }
-        // A test that repeats or compares a failure does not advance the rotation.
-        let fixedSlot = streak?.call.slot ?? askedSlot
-        if fixedSlot == nil { slot = failing ?? free ?? rotation[0] }
-        let chosen = fixedSlot ?? slot
+        let kind = readsOnly ? TestKind(slot: 0, isLong: isLong) : nextKind(sides, isLong: isLong)
+        let question = kind.isLong ? TestQuestion.long : question
         var call = CanaryCall(
-            route, request: now.nanoseconds / 1_000_000, question: question,
-            slot: chosen, rank: rank(chosen)?.number, wait: initialWait)
+            route, request: now.nanoseconds / 1_000_000, question: question, slot: kind.slot, rank: kind.rank,
+            wait: Self.firstWait)
         call.repetitions = TestQuestion.all[question].repetitions(for: sides.first?.engine.shape ?? PassShape())
+        call.isLong = kind.isLong
+        call.readsOnly = readsOnly
         if route.prefill != nil, let count = sides.first?.progress.signs?.ranks.count, count > 1,
             CanaryCall.slotLimit.isMultiple(of: count)
         {
-            call.prefillRank = chosen % count
+            call.prefillRank = kind.slot % count
         }
         open(call, at: now)
         return call
     }
 
-    /// How long the first call waits: twice the usual time of a request, once `times` shows it.
-    private var initialWait: Duration {
-        guard times.count == 2, let usual = times.min() else { return Self.firstWait }
-        return min(max(Self.firstWait, usual * 2), CanaryCall.longestWait).flooredToSeconds
+    /// A test that fails takes turns with a control, which shows how far the fault reaches. Otherwise the tests rotate
+    /// over the ranks with room, and a rank in doubt comes first.
+    private mutating func nextKind(_ sides: [Subject], isLong: Bool) -> TestKind {
+        let ranks = sides.last?.progress.signs?.ranks ?? []
+        let slots = max(1, sides.map { $0.progress.signs?.ranks.count ?? 1 }.max() ?? 1)
+        func rank(_ slot: Int) -> EngineSigns.Rank? { ranks.count > 1 ? ranks[slot % ranks.count] : nil }
+        func kind(_ slot: Int, isLong: Bool) -> TestKind {
+            TestKind(slot: slot, rank: rank(slot)?.number, isLong: isLong)
+        }
+        let failing = results.episode?.call.kind
+        let past = results.past?.call.kind
+        let isLong = isLong || past?.isLong == true
+        let start = failing?.slot ?? (isLong ? longSlot : shortSlot)
+        let rotation = (1...slots).map { (start % slots + $0) % slots }
+        let free = rotation.first { rank($0)?.hasRoom ?? true }
+        wasControl = failing != nil && !wasControl
+        if wasControl, let failing { return kind(failing.isLong ? failing.slot : free ?? failing.slot, isLong: false) }
+        // A fault that has passed may return, so every second test looks for it.
+        if var fixed = failing ?? asked ?? (past == last ? nil : past) {
+            fixed.rank = fixed.rank ?? rank(fixed.slot)?.number
+            return fixed
+        }
+        let failingRanks = sides.last?.engine.failingRanks ?? []
+        let doubtful = rotation.first {
+            failingRanks.contains(rank($0)?.number ?? 0) || rank($0)?.admitsNothing == true
+        }
+        let slot = doubtful ?? free ?? rotation[0]
+        if isLong { longSlot = slot } else { shortSlot = slot }
+        return kind(slot, isLong: isLong)
     }
 
     mutating func open(_ call: CanaryCall, at now: Instant) {
+        request = TestRequest(call: call, began: now, calledAt: now)
+        guard call.readsOnly != true else { return }
         turn += 1
-        request = Request(call: call, began: now, calledAt: now)
         quietSince = quietSince ?? now
-        wait = nil
-        guard streak == nil else { return }
-        waitsSince = now
-        stepsAtStart = nil
+        results.wait = nil
+        if results.episode == nil { waitsSince = now }
+        if results.episode == nil || call.rank != last?.rank { stepsAtStart = nil }
+        last = call.kind
+        noteCost(of: call, at: now)
+    }
+
+    private mutating func noteCost(of call: CanaryCall, passedIn time: Duration? = nil, at now: Instant) {
+        if call.kind.isLong { long.note(passedIn: time, at: now) } else { short.note(passedIn: time, at: now) }
     }
 
     /// Counts the steps for `isAnswerOverdue`.
@@ -168,67 +157,40 @@ struct RouteTest: Hashable, Sendable {
 
     mutating func pass(at now: Instant) {
         guard let request = request.take() else { return }
-        if wait == nil { times = times.suffix(1) + [now - request.began] }
-        if request.call.slot == askedSlot { askedSlot = nil }
-        outcome = .passed
-        resultAt = now
-        goodAt = now
-        streak = nil
+        noteCost(of: request.call, passedIn: now - request.began, at: now)
+        if request.call.kind.isLong { longFailures = [] }
+        if let asked, request.call.kind.repeats(asked) { self.asked = nil }
         quietSince = nil
-        passedAt[request.call.rank] = request.began
-        healthySince = healthySince ?? now
+        results.pass(request, at: now)
     }
 
-    /// Requests of users have passed the route at `time` or later.
-    mutating func wasUsed(at time: Instant) { goodAt = max(goodAt ?? time, time) }
-
-    /// Whether a sign of work ends `streak`. It never disproves a wrong text, and an error only if `endsErrors`.
-    private func doesWorkEndStreak(endsErrors: Bool) -> Bool {
-        guard let streak else { return false }
-        if outcome == .refused { return true }
-        // After a finding, the first sign of work may be chance too.
-        if outcome == .failed, streak.isConfirmed { return false }
-        switch streak.symptom {
-        case .timeout: return true
-        case .error: return endsErrors
-        case .wrongText, .slow: return false
-        }
+    /// An engine refuses the long test. Its context or its cache is too small, which is no fault.
+    mutating func dropLongTest() {
+        if results.episode?.call.kind.isLong == true { results.forgetEpisode() }
+        longFailures = []
+        asked = nil
+        quietSince = nil
     }
 
-    /// Nothing shows a fault. If `streak` goes on nevertheless, the time since `resultAt` does not count for it.
-    mutating func keepWaiting(_ reason: Wait, endsErrors: Bool = false, at now: Instant) {
-        if doesWorkEndStreak(endsErrors: endsErrors) { streak = nil }
-        if var paused = streak {
-            paused.since = paused.since + (now - resultAt)
-            paused.provenSince = paused.provenSince.map { $0 + (now - resultAt) }
-            streak = paused
-        }
-        if reason.delay == .saturated {
-            quietSince = now
-            goodAt = now
-        }
-        wait = reason
-        outcome = .busy
-        resultAt = now
-        askedSlot = nil
-    }
-
-    mutating func fail(_ failure: Failure, isRefusal: Bool = false, at now: Instant, wall: WallTime) {
+    mutating func keepWaiting(_ reason: RouteResults.Wait, hasTokens: Bool, at now: Instant) {
         guard let request else { return }
-        let since = min(request.calledAt, now.earlier(by: failure.age))
-        let lastGood = wall + (min(goodAt ?? since, since) - now)
-        // The time of refusals counts for no other failure.
-        if outcome == .refused, !isRefusal { streak = nil }
-        var new = streak ?? FailureStreak(since: since, lastGood: lastGood, call: request.call, last: failure)
-        new.isRepeated = streak != nil
-        new.last = failure
-        new.provenSince.track(failure.isProof, at: since)
-        streak = new
-        outcome = isRefusal ? .refused : .failed
-        resultAt = now
-        wait = nil
-        healthySince = nil
-        askedSlot = nil
+        results.keepWaiting(reason, for: request.call, hasTokens: hasTokens, at: now)
+        if reason.delay == .saturated { quietSince = request.call.readsOnly == true ? nil : now }
+        asked = nil
+    }
+
+    mutating func fail(_ failure: TestFailure, isRefusal: Bool = false, at now: Instant, wall: WallTime) {
+        guard let request else { return }
+        var failure = failure
+        if failure.work != nil { failure.isProof = false }
+        if results.episode == nil, !failure.isFinal { failure.age = max(failure.age, quietTime(at: now)) }
+        // No pass is so long. All that time was bad time.
+        if failure.work != nil, quietTime(at: now) >= EngineProgress.longestPass {
+            if failure.work == .unclear { failure.age = quietTime(at: now) }
+            failure.work = nil
+        }
+        results.fail(failure, request, isRefusal: isRefusal, at: now, wall: wall)
+        asked = nil
         if isRefusal { quietSince = nil }
     }
 }

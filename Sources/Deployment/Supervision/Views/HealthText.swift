@@ -11,7 +11,8 @@ extension TestQuestion {
 extension CanaryFinding {
     var symptomText: String {
         let place = route.map(\.name).joined(separator: " and ") + (rank.map { " (DP rank \($0))" } ?? "")
-        let requests = "test requests through \(place)"
+        let requests =
+            (isPartial == true ? "some " : "") + (isLong == true ? "long " : "") + "test requests through \(place)"
         return switch symptom {
         case .timeout: "\(requests) get no answer"
         case .error(let group, let response): "\(requests) fail (\(group): \(response))"
@@ -27,9 +28,9 @@ extension CanaryFinding {
         if case .blocked(let place, let processes) = evidence {
             return "\(place.text): \(processes.text); \(symptomText)"
         }
+        if let silentNode { return "\(silentNode) was out of reach, and no test request has passed since" }
         let why: String? =
             switch evidence {
-
             case .frozen: "the schedulers of this group stand still for longer than a pass takes"
             case .otherServes: "the other group passes its test with another partner"
             case .failsWithAll: "this group fails with all its partners"
@@ -42,7 +43,16 @@ extension CanaryFinding {
             case .unexplained: "nothing shows which side is to blame"
             case .alone, .blocked: nil
             }
-        return symptomText + (why.map { "; \($0)" } ?? "")
+        let stall = isRankStalled == true ? "that rank has a queue, and admits no request" : nil
+        return [symptomText, stall, why, work?.explanation].compactMap { $0 }.joined(separator: "; ")
+    }
+}
+
+extension BadTime {
+    /// Nil while it has no time.
+    public var text: String? {
+        guard time >= .seconds(1) else { return nil }
+        return "Its time without right answers adds up to \(time.wholeSeconds). It restarts at \(limit.wholeSeconds)."
     }
 }
 
@@ -67,7 +77,7 @@ extension CanaryWarning {
         case .noProgressCounters(let group):
             """
             \(group) does not report the progress of its ranks, as SGLang does since 0.5.17. \
-            So a hang is found only after \(EngineProgress.longestPass.wholeSeconds)
+            So a hang looks like a long pass for \(EngineProgress.longestPass.wholeSeconds)
             """
         case .noMetrics(let groups):
             """
@@ -88,6 +98,10 @@ extension TestReport {
         switch (result, symptom) {
         case (.passed, _), (.failing, _): nil
         case (.pending, _): "\(group) has not answered a test request yet"
+        case (.unverified, let symptom?) where isLong == true:
+            "short tests pass, but long "
+                + CanaryFinding(route: [GroupName(group)], symptom, .alone, since: WallTime(millisecondsSinceEpoch: 0))
+                .symptomText
         case (.unverified, .wrongText(let text, let expected)):
             "\(group) answers a test with \"\(text.printable)\", and the known answer is \"\(expected.spaced)\""
         case (.unverified, .error(let source, let response)):
@@ -108,10 +122,14 @@ extension TestReport.Delay {
         let subject = groups.joined(separator: ", ") + (groups.count == 1 ? " is" : " are")
         return switch self {
         case .saturated: "\(subject) saturated, so new requests wait"
-        case .processesWork:
-            "\(subject) saturated by other work, such as tokenizing or compiling, so requests wait"
-        case .unclear: "\(subject) late with a test, and no sign shows why"
+        case .processesWork, .unclear: "\(subject) late with a test; \(explanation)"
         }
+    }
+
+    fileprivate var explanation: String {
+        self == .processesWork
+            ? "a process of the engine computes or writes, so it may only tokenize or compile"
+            : "no sign shows whether the engine hangs or makes a long pass"
     }
 }
 

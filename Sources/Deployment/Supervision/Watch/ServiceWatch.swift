@@ -58,7 +58,8 @@ public struct ServiceWatch: Sendable {
 
     private var isInFirstRound: Bool {
         canary.tests.contains { route, test in
-            guard !route.isEntry, test.streak == nil else { return false }
+            guard !route.isEntry, test.results.episode == nil, test.fullAt == nil else { return false }
+            if test.awaitsLongTest { return true }
             return groups.contains {
                 route.engines.contains($0.shard) && $0.hasRankToTest(afterTests: test.turn)
             }
@@ -81,7 +82,7 @@ public struct ServiceWatch: Sendable {
         for index in groups.indices {
             let role = groups[index].server.name.role
             let hasHealthyPeer = groups.contains {
-                $0.server.name.role == role && $0.hasPassed && $0.verdict.isHealthy
+                $0.server.name.role == role && $0.hasPassed && $0.verdict.showsAnswers
             }
             events += groups[index].newEvents(hasHealthyPeer: hasHealthyPeer, at: wall)
         }
@@ -127,12 +128,12 @@ public struct ServiceWatch: Sendable {
     /// A test also passes while its right answer is not known yet.
     private func isRight(_ answer: CanaryAnswer) -> Bool {
         let call = answer.call
-        guard canary.tests[call.route]?.outcome == .passed,
+        guard canary.tests[call.route]?.results.outcome == .passed,
             case .answered(let reply) = answer.generator.reply,
             let engine = canary.subjects[call.route.generator]?.engine
         else { return false }
         let right = [
-            canary.key.answers(of: engine)[call.question],
+            canary.key.answers(of: engine)[call.answerIndex],
             TestQuestion.all[call.question].knownAnswer,
         ]
         return right.contains { !$0.isEmpty && $0 == TestQuestion.gist(of: reply) }

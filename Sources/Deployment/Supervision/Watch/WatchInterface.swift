@@ -63,8 +63,8 @@ public struct WatchEvent: Hashable, Sendable {
 
 /// When the agent would end a group whose tests go on failing.
 public struct RestartForecast: Hashable, Sendable {
-    /// The time of failures that the agent waits for. It is the shortest one if no process of the group works.
+    /// The time of failures that the agent still waits for. It is the shortest one if no process of the group works.
     public let wait: ClosedRange<Duration>
-    /// When that time began. Nil if no test has ever been answered: the agent restarts nothing then.
+    /// When that time begins. Nil if no test has ever been answered: the agent restarts nothing then.
     public let since: WallTime?
 }

@@ -27,6 +27,7 @@ public struct WatchedGroup: Sendable {
     private var readings: Subject
     private var readingCount = 0
     private var health = Health.unknown
+    private var badTime = BadTime()
     private var hasProbeResult = false
     /// Whether an earlier generation has ended, and this one has not recovered from that yet.
     private var hasEnded = false
@@ -70,6 +71,7 @@ public struct WatchedGroup: Sendable {
         engine.failingRanks = metrics?.failures.ranks ?? []
         engine.answersUsers = metrics?.hasNewOutput ?? false
         engine.processWork = nil
+        engine.finding = badTime.finding
         return engine
     }
 
@@ -128,14 +130,15 @@ public struct WatchedGroup: Sendable {
         let master = RankView(
             node: NodeID(server.http.host), rank: .master, absentSince: nil, hasReported: true, report: probes.report)
         var view = GroupView(ranks: [master])
-        // `GroupMachine` waits longer for a group that has served at its first decision, as after a change of leader.
-        view.hasLoaded = hasLoaded && hasProbeResult
+        view.group = server.name
+        view.hasLoaded = hasLoaded
         view.health = health
         view.load = isRouter ? nil : settings.load
         view.takesTraffic = !told.contains(.wouldEject)
         let decision = machine.decide(view, &stopwatch, at: now)
         stopwatch.endRound()
         verdict = decision.verdict(on: view, at: now)
+        badTime = decision.badTime
         forecast = restartForecast(view, at: wall)
         let found = resultOfDecision(decision) ?? resultOfTests(canary, analysis) ?? resultOfReadings(settings)
         result = found.result
@@ -143,24 +146,27 @@ public struct WatchedGroup: Sendable {
     }
 
     private func restartForecast(_ view: GroupView, at wall: WallTime) -> RestartForecast? {
-        let failing: (finding: CanaryFinding, since: WallTime?, isProven: Bool)
-        switch health {
-        case .failing(let finding, let time, let proven):
-            failing = (finding, wall + (.zero - time), proven > .zero)
-        case .neverAnswered(let finding): failing = (finding, nil, false)
-        case .unknown, .healthy, .busy: return nil
+        guard let finding = health.toldFinding, !verdict.mustEnd else { return nil }
+        func limit(isProven: Bool) -> Duration? {
+            view.badTimeLimit(for: finding, BadPeriod(span: .zero ... .zero, isProven: isProven), machine.policy.timing)
         }
-        guard let wait = view.waitBeforeEnd(for: failing.finding, machine.policy.timing, awaitsNetwork: false) else {
-            return nil
+        guard let shortest = limit(isProven: true), let longest = limit(isProven: false) else { return nil }
+        guard case .failing(_, let period) = health else {
+            return RestartForecast(wait: shortest...longest, since: nil)
         }
-        return RestartForecast(
-            wait: failing.isProven ? wait.lowerBound...wait.lowerBound : wait, since: forecast?.since ?? failing.since)
+        guard period != nil else { return nil }
+        // An agent sees the processes, so it may have a proof that is missing here.
+        let latest = max(badTime.remaining, .seconds(1))
+        let earliest = badTime.time < shortest ? min(shortest - badTime.time, latest) : latest
+        return RestartForecast(wait: earliest...latest, since: wall)
     }
 
     /// Nil if the agent would call the group ready.
     private func resultOfDecision(_ decision: GroupDecision) -> ResultAndReason? {
         if hasLoaded {
-            return decision.condition == .ready ? nil : (.failing, decision.reason.map(WatchReason.group))
+            guard decision.condition != .ready else { return nil }
+            let mayBeInPass = hidesProgress && decision.answers == .unknown
+            return (mayBeInPass ? .pending : .failing, decision.reason.map(WatchReason.group))
         }
         if hasEnded { return (.failing, .ended) }
         guard let probe = probes.report.reason else { return (.pending, nil) }
@@ -174,7 +180,10 @@ public struct WatchedGroup: Sendable {
         }
         guard !tests.isEmpty, let engine = canary.subjects[shard]?.engine else { return nil }
         let report = analysis.report(of: shard, hasPassed: hasPassed)
-        if case .healthy = health {
+        if report.isLong == true { return (.unverified, .tests(report)) }
+        // A full engine gets few tests, so its last right answer counts while its users get tokens.
+        if health == .saturated, hasPassed, tests.allSatisfy({ $0.value.fullAt != nil }) { return (.right, nil) }
+        if health == .healthy {
             if hasPassed { return (.right, nil) }
             if isRouter { return nil }
             let isLearning = tests.contains { canary.key.isLearning(engine, turn: $0.value.turn) }
@@ -185,12 +194,9 @@ public struct WatchedGroup: Sendable {
         }
         if report.result == .unverified { return (.unverified, .tests(report)) }
         for (route, test) in tests {
-            guard let streak = test.streak else { continue }
-            let finding = CanaryFinding(
-                route: route.engines.map(\.group), rank: streak.call.rank, streak.symptom, .alone,
-                since: streak.lastGood)
-            let isRefused = test.outcome == .refused && streak.isConfirmed
-            return (isRefused ? .unverified : .pending, .routeFails(finding))
+            guard let episode = test.results.episode else { continue }
+            let isRefused = test.results.outcome == .refused && episode.isConfirmed
+            return (isRefused ? .unverified : .pending, .routeFails(CanaryFinding(episode, on: route, .alone)))
         }
         // A router gets no further test while the service has users.
         if isRouter { return health == .unknown ? nil : (.pending, .awaitsAnswer) }

@@ -45,12 +45,11 @@ enum Vocabulary {
     /// The text of an answer. Like every trained model, this one continues a prompt that repeats its words three times.
     static func text(of tokens: [UInt64], after prompt: String, rightTokens: Int) -> String {
         // The special tokens before the words end with this character.
-        let body = prompt.utf8.count < 1000 ? prompt.split(separator: ">").last : nil
-        let words = body?.split(separator: " ") ?? []
-        let period = words.prefix(words.count / 3)
-        guard period.count > 1, Array(period + period + period) == words else {
-            return text(of: tokens)
-        }
+        let start = prompt.utf8.prefix(100).lastIndex(of: UInt8(ascii: ">")).map(prompt.utf8.index(after:))
+        let body = prompt[(start ?? prompt.startIndex)...]
+        let third = String(decoding: body.utf8.prefix(body.utf8.count / 3), as: UTF8.self)
+        guard body == "\(third) \(third) \(third)", third.contains(" ") else { return text(of: tokens) }
+        let period = third.split(separator: " ", maxSplits: tokens.count)
         return tokens.enumerated().map { index, token in
             index < rightTokens ? String(period[index % period.count]) : text(of: [token])
         }.joined(separator: " ")

@@ -18,18 +18,25 @@ import Testing
         var canary = Canary()
         var analysis = CanaryAnalysis()
         var outcome = Outcome()
+        var machines: [ShardID: GroupMachine] = [:]
+        var stopwatch = Stopwatch()
         // A recording stops at the real end, and a replay sees the processes a little later.
-        var timing = Timing()
-        timing.unresponsiveAfter = .seconds(50)
+        var policy = SupervisionPolicy()
+        policy.unresponsiveAfter = .seconds(50)
         for line in try Files.text("\(Self.root)/Tests/Support/Recordings/\(name).jsonl").split(separator: "\n") {
             let record = try HealthRecord(json: JSONValue(parsing: Array(line.utf8)))
             canary.replay(record)
-            analysis.judge(canary, timing, at: record.instant, wall: record.wall)
+            analysis.judge(canary, policy.timing, at: record.instant, wall: record.wall)
             for shard in record.engines.map(\.shard) {
-                var view = GroupView(ranks: [])
+                let report = ShardReport(shard: shard, state: .ready, processID: 1, since: record.wall)
+                let master = RankView(
+                    node: NodeID("n1"), rank: .master, absentSince: nil, hasReported: true, report: report)
+                var view = GroupView(ranks: [master])
                 view.health = analysis[shard]
                 if view.health.finding != nil { outcome.blamed.insert(shard.group.name) }
-                if view.mustEndForTests(timing, awaitsNetwork: false) {
+                let decision = machines[shard, default: GroupMachine(policy: policy)].decide(
+                    view, &stopwatch, at: record.instant)
+                if decision.end != nil {
                     outcome.ended.insert(shard.group.name)
                 }
                 if analysis.report(of: shard, hasPassed: true).delay != nil {
@@ -40,13 +47,16 @@ import Testing
         return outcome
     }
 
-    @Test(arguments: [
-        "retraction", "tokenizer", "no-loads", "compiler", "trace", "old-long-passes", "rough-pair",
-        "rough-mixed",
-    ])
-    func `a healthy wait blames no group`(recording: String) throws {
+    @Test(
+        arguments: [
+            ("retraction", []), ("no-loads", []), ("rough-pair", []), ("rough-mixed", []), ("tokenizer", ["prefill-0"]),
+            ("compiler", ["decode-0"]), ("trace", ["decode-0"]), ("old-long-passes", ["prefill-0"]),
+        ] as [(String, Set<String>)])
+    func `a healthy wait ends no group, and is told only if no token comes`(recording: String, told: Set<String>) throws
+    {
         let outcome = try replay(recording)
-        #expect(outcome.hasWaited && outcome.blamed == [])
+        #expect(outcome.hasWaited && outcome.ended == [])
+        #expect(outcome.blamed == told)
     }
 
     @Test func `a recording of watch blames the same group as watch did`() throws {

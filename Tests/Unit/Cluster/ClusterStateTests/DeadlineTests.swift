@@ -79,22 +79,19 @@ import Testing
         return reconciler.reconcile(world.state, seen, at: stamp).next ?? world.state
     }
 
-    @Test(arguments: [(60, true), (500, true), (700, false)])
-    func `a wrong answer ends a trial at once only late after the rollout`(seconds: Int, runs: Bool) throws {
-        let (world, decode) = try worldOnTrial()
-        let finding = CanaryFinding(
-            route: [decode.name], .wrongText("no", expected: []), .alone, since: world.stamp.wall)
-        let next = state(of: world, after: 3600) {
-            $0.trialFor = .seconds(seconds)
-            $0.instances[decode.id]?.verdict = .failing(finding)
+    @Test func `stalls that add up roll a change back`() throws {
+        var (world, decode) = try worldOnTrial()
+        for _ in 1...5 where world.state.revision == 2 {
+            world.inject(.stall(decode.nodes[0], for: .seconds(50)))
+            world.run(for: .seconds(100))
         }
-        #expect(next.instance(decode.id)?.isRunning == runs)
+        #expect(world.state.revision == 3, "\(world.story)")
     }
 
     @Test func `a trial ends although the engine stalls again and again`() throws {
         var (world, decode) = try worldOnTrial()
         for _ in 1...6 {
-            world.inject(.stall(decode.nodes[0], for: .seconds(40)))
+            world.inject(.stall(decode.nodes[0], for: .seconds(20)))
             world.run(for: .seconds(180))
         }
         #expect(!world.state.hasTrial && world.state.revision == 2, "\(world.story)")
@@ -198,7 +195,8 @@ import Testing
         var leader = world.leader
         var seen = leader.observe(world)
         seen.instances[id]?.verdict =
-            passes ? .serving(steadyFor: .zero, tests: .healthy(for: .zero)) : .failing(finding)
+            passes ? .serving(steadyFor: .zero, tests: .healthy) : .failing(finding)
+        seen.instances[id]?.badTime.add(.seconds(50), limit: .seconds(60))
         func instance(afterSeconds seconds: Int) -> Instance? {
             var reconciler = Reconciler()
             let stamp = Stamp(world.stamp.wall, time: world.stamp.time + .seconds(seconds))

@@ -187,6 +187,11 @@ extension Sample {
         ),
         ("a stamp", changed { $0.setClock(Stamp(time)) }),
         ("a wait", changed { $0.recordWaits([TimedWait(.absence, on: node): .seconds(2)], Stamp(time)) }),
+        (
+            "bad time",
+            changed { $0.badTimes = [BadTimeRecord(id: InstanceID(prefill.name, generation), value: BadTime())] }
+        ),
+        ("requests fail", changed { $0.userFailures = 25 }),
         ("a failed return", changed { $0.fallback.failedReturns = 1 }),
     ]
 
@@ -257,7 +262,6 @@ extension Sample {
         (instances[3].workers, instances[3].sglang) = ([PlannedWorker(prefill)], Version("0.5.20"))
         (instances[3].launchedAt, instances[3].servesSince, instances[3].storeGeneration) = (time, time, generation)
         instances[3].pairing = Pairing(rule: TransferRule(memfabric), partners: [prefill.name], decodeRanks: 32)
-        instances[3].ejections = 2
         return instances
     }
 

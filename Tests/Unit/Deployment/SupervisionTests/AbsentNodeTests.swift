@@ -42,9 +42,9 @@ import Testing
         #expect(group.decide().end?.kind == .nodeLost)
     }
 
-    @Test(arguments: [(0, 5), (1, 2)])
+    @Test(arguments: [0, 1])
     func `a lost node ends its generation although no leader stays for the result of its probe`(
-        rank: Int, elections: Int
+        rank: Int
     ) {
         var group = GroupDriver.serving()
         group.set(0, .ready, reason: .silence)
@@ -53,7 +53,7 @@ import Testing
             group.elect(after: .zero)
             return group.decide().end ?? group.decide(after: .seconds(10)).end
         }
-        #expect(ends.firstIndex { $0?.kind == .nodeLost } == elections)
+        #expect(ends.firstIndex { $0?.kind == .nodeLost } == 5)
     }
 
     @Test func `a new leader probes the engine again before it ends a generation`() {
@@ -222,7 +222,7 @@ import Testing
             group.engineAnswers(.answers)
         }
         wait(seconds: electionSeconds)
-        group.elect(after: .seconds(2))
+        group.elect(after: .seconds(600))
         wait(seconds: 20)
     }
 

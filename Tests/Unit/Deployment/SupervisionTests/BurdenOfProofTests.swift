@@ -2,6 +2,7 @@
 // table.
 
 import Base
+import Profiles
 import Supervision
 import Testing
 
@@ -35,12 +36,17 @@ private let pair = ["prefill-0", "decode-0"]
     }
 
     @Test(arguments: [.frozen, .losesRequests, .silent] as [CanaryBench.Condition], pair)
-    func `a stall in which processes work is no outage`(stall: CanaryBench.Condition, group: String) {
+    func `a stall in which processes work is told at once, and ends nothing`(
+        stall: CanaryBench.Condition, group: String
+    ) {
         var bench = serving()
         bench.working = group
         bench.set(group, stall)
-        #expect(bench.run(280) == [] && bench.report(of: group)?.delay == .processesWork)
+        #expect(bench.run(30) == [group])
+        #expect((1...250).allSatisfy { _ in bench.run(1) == [group] && bench.ending == [] })
+        #expect(bench.failing[group]?.work == .processesWork)
         bench.set(group, nil)
+        bench.run(5)
         #expect(bench.run(60) == [] && bench.report(of: group)?.delay == nil)
     }
 
@@ -96,7 +102,7 @@ private let pair = ["prefill-0", "decode-0"]
             (.losesRequests, false, .failing), (.losesRequests, true, .unverified),
             (.says(""), false, .unverified),
             (.says("a b"), false, .unverified), (.refuses, false, .unverified),
-            (nil, false, .passed),
+            (nil, false, .passed), (.garblesLongPrompts, false, .unverified), (.refusesLongPrompts, false, .passed),
         ] as [(CanaryBench.Condition?, Bool, TestReport.Result)])
     func `a first start is told as it is, and nothing restarts`(
         fault: CanaryBench.Condition?, answersUsers: Bool, result: TestReport.Result
@@ -107,7 +113,8 @@ private let pair = ["prefill-0", "decode-0"]
         #expect(bench.run(30) == [] && bench.report(of: "mixed-0")?.result == result)
         #expect(bench.run(900) == [] && bench.report(of: "mixed-0")?.result == result)
         bench.set("mixed-0", nil)
-        #expect(bench.run(40) == [] && bench.report(of: "mixed-0")?.result == .passed)
+        #expect(
+            bench.run(fault == .garblesLongPrompts ? 320 : 40) == [] && bench.report(of: "mixed-0")?.result == .passed)
     }
 
     @Test func `a learned answer never ends a group of a trained model`() {
@@ -130,12 +137,50 @@ private let pair = ["prefill-0", "decode-0"]
         #expect((2 * ranks..<shape.pageTokens - 4).contains(words.count))
     }
 
-    @Test func `while users get answers, tests are rarer, and each names its DP rank`() {
+    @Test(arguments: [(nil, 350...400), (.crowded, 16...20)] as [(CanaryBench.Condition?, ClosedRange<Int>)])
+    func `only a full engine has a budget, and each test names its DP rank`(
+        condition: CanaryBench.Condition?, tests: ClosedRange<Int>
+    ) {
         var bench = serving(pair + ["router"])
         for index in pair.indices { bench.engines[index].answersUsers = true }
+        bench.set("decode-0", condition)
         let before = bench.calls.count
-        bench.run(1000)
+        #expect(bench.run(4000) == [])
         let calls = bench.calls.dropFirst(before)
-        #expect((45...51).contains(calls.count) && calls.allSatisfy { $0.rank != nil })
+        #expect(tests.contains(calls.count) && calls.allSatisfy { $0.rank != nil })
+        #expect(calls.count { $0.isLong == true } > calls.count / 3)
+    }
+
+    @Test(arguments: [.frozen, .frozenDetokenizer(isFull: true), .silent] as [CanaryBench.Condition])
+    func `the budget does not delay the finding of a hang`(fault: CanaryBench.Condition) {
+        var bench = serving()
+        bench.set("decode-0", .crowded)
+        bench.run(100)
+        bench.set("decode-0", fault)
+        #expect(bench.run(30) == ["decode-0"])
+    }
+
+    @Test func `one error after a long stall ends nothing`() {
+        var bench = serving()
+        bench.working = "decode-0"
+        bench.set("decode-0", .frozen)
+        bench.run(150)
+        bench.set("decode-0", .says("a b"))
+        bench.run(10)
+        #expect(bench.failing["decode-0"]?.work == nil && bench.ending == [])
+    }
+
+    /// Each row has the increases within 5 s, in which 50 requests end.
+    @Test(
+        arguments: [(10, 0, 0, 20), (0, 10, 0, 20), (0, 10, 10, nil), (1, 0, 0, nil)]
+            as [(UInt64, UInt64, UInt64, Int?)])
+    func `cancelled requests and rare errors do not count as failing users`(
+        errors: UInt64, transfers: UInt64, aborted: UInt64, percent: Int?
+    ) {
+        var recent = UserFailures()
+        var increase = ShardMetrics.Failures()
+        (increase.errors, increase.transfers, increase.aborted) = (errors, transfers, aborted)
+        for step in 0..<20 { recent.add(increase, serving: [], at: .zero + .seconds(step * 5)) }
+        #expect(recent.percent(requestsPerSecond: 10) == percent)
     }
 }

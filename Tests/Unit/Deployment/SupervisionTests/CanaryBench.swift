@@ -20,6 +20,10 @@ struct CanaryBench {
         /// One DP rank of the generator, or all, computes this text.
         case says(String, rank: Int? = nil)
         case varies, refuses
+        /// Only its answers to long prompts are wrong, or it refuses those.
+        case garblesLongPrompts, refusesLongPrompts
+        /// It is healthy, and its queue is full. A test still finds a place within a second.
+        case crowded
         case slow(factor: Int)
         /// It is healthy. Each pass takes this many seconds, and prompts wait.
         case longPasses(Int)
@@ -57,6 +61,8 @@ struct CanaryBench {
     private(set) var second = 1000
     private(set) var calls: [CanaryCall] = []
 
+    private var machines: [ShardID: GroupMachine] = [:]
+    private(set) var decisions: [String: GroupDecision] = [:]
     private var conditions: [GroupName: (condition: Condition, since: Int)] = [:]
     private var open: [(call: CanaryCall, since: Int)] = []
 
@@ -68,7 +74,8 @@ struct CanaryBench {
         }
     }
 
-    mutating func forget() { (canary, analysis, open) = (Canary(), CanaryAnalysis(), []) }
+    /// A new leader begins.
+    mutating func forget() { (canary, analysis, open, machines) = (Canary(), CanaryAnalysis(), [], [:]) }
 
     mutating func set(_ group: String, _ condition: Condition?) {
         conditions[GroupName(group)] = condition.map { ($0, second) }
@@ -87,9 +94,9 @@ struct CanaryBench {
     }
 
     /// The groups that must end now.
-    var ending: [String] {
-        engines.map(\.shard).filter { analysis[$0].endsGroup(load: load) }.map(\.group.name)
-    }
+    var ending: [String] { decisions.filter { $0.value.end != nil }.keys.sorted() }
+
+    func badTime(of group: String) -> Duration { decisions[group]?.badTime.time ?? .zero }
 
     /// Runs until a group must end. Nil if none must within an hour.
     mutating func secondsUntilEnd() -> Int? {
@@ -117,11 +124,7 @@ struct CanaryBench {
             second += 1
             let now = Instant.zero + .seconds(second)
             let wall = WallTime(millisecondsSinceEpoch: Int64(second) * 1000)
-            open = open.compactMap { call, since in
-                guard let answer = answer(call, after: second - since) else { return (call, since) }
-
-                return canary.answered(answer, at: now, wall: wall).map { ($0, second) }
-            }
+            answerCalls(at: now, wall: wall)
             for index in engines.indices {
                 if engines[index].shard.group.name == working {
                     engines[index].processWork = second
@@ -131,11 +134,40 @@ struct CanaryBench {
             }
             canary.watch(engines, canPair: { _, _ in true }, at: now)
             let new = canary.calls(every: .seconds(10), at: now)
-            (open, calls) = (open + new.map { ($0, second) }, calls + new)
+            open += new.map { ($0, second) }
+            calls += new.filter { $0.readsOnly != true }
+            answerCalls(at: now, wall: wall)
             analysis.judge(canary, Timing(), at: now, wall: wall)
+            for index in engines.indices { decide(index, at: now) }
             blamed.formUnion(failing.keys)
         }
         return blamed
+    }
+
+    /// A reading takes no time, and a test at least a second.
+    private mutating func answerCalls(at now: Instant, wall: WallTime) {
+        open = open.compactMap { call, since in
+            guard call.readsOnly == true || since < second, let answer = answer(call, after: second - since) else {
+                return (call, since)
+            }
+            guard let next = canary.answered(answer, at: now, wall: wall) else { return nil }
+            if call.readsOnly == true { calls.append(next) }
+            return (next, second)
+        }
+    }
+
+    private mutating func decide(_ index: Int, at now: Instant) {
+        let shard = engines[index].shard
+        var view = GroupView(ranks: [GroupDriver.rank(0, .ready)])
+        view.health = analysis[shard]
+        view.load = load
+        view.takesTraffic = false
+        view.badTime = decisions[shard.group.name]?.badTime ?? BadTime()
+        var stopwatch = Stopwatch()
+        let decision = machines[shard, default: GroupMachine(policy: GroupDriver.policy)].decide(
+            view, &stopwatch, at: now)
+        decisions[shard.group.name] = decision
+        engines[index].finding = decision.badTime.finding
     }
 
     private subscript(shard: ShardID?) -> Condition? {
@@ -145,9 +177,9 @@ struct CanaryBench {
     private func answer(_ call: CanaryCall, after seconds: Int) -> CanaryAnswer? {
         let route = call.route
         var answer = CanaryAnswer(to: call)
-        (answer.prefill.reply, answer.generator.reply) = replies(to: call)
+        if call.readsOnly != true { (answer.prefill.reply, answer.generator.reply) = replies(to: call) }
         answer.generator.isOverloaded = self[route.generator] == .overflows
-        let isLate = answer.generator.reply == nil
+        let isLate = answer.generator.reply == nil && call.readsOnly != true
         guard !isLate || .seconds(seconds) >= call.wait else { return nil }
         for engine in route.engines where !route.isEntry {
             if engine == route.generator && self[route.prefill] == .cutOff || self[engine] == .silent {
@@ -173,7 +205,10 @@ struct CanaryBench {
             case .frozenDetokenizer: return (done, nil)
             case .cutOff: return (nil, .unreachable("no connection"))
             case .bans(rank): return (.failed("HTTP 500"), .failed("HTTP 500"))
-            case .refuses: return (.refused("HTTP 400"), .refused("HTTP 400"))
+            case .garblesLongPrompts where call.isLong == true: text = "\(text.prefix { $0 != " " }) a b"
+            case .refuses,
+                .refusesLongPrompts where call.isLong == true:
+                return (.refused("HTTP 400"), .refused("HTTP 400"))
             case .says(let other, let only) where only ?? rank == rank:
                 text = side.group.role == .prefill || other.isEmpty ? other : "\(text.prefix { $0 != " " }) \(other)"
             case .varies: text = "w\(second)"
@@ -206,7 +241,7 @@ struct CanaryBench {
         case .longPasses(let length):
             (clock, output) = (time - max(time - since, 0) % length, since)
         case .holdsTest: rank.running = 1
-        case .full, .overflows: (rank.running, rank.queued) = (8, 30)
+        case .full, .overflows, .crowded: (rank.running, rank.queued) = (8, 30)
         case .awaitsPrefill: (rank.queued, output) = (30, since)
         case .slow(let times): factor = times
         case .rejectsDrafts: accepted = since * 1200 + (time - since) * 410
@@ -222,7 +257,9 @@ struct CanaryBench {
         let healthChecks = shard.group.role == .prefill ? clock / 30 : 0
         rank.timestamp = clock * 1000
         if hasCounters {
-            rank.prefill = .init(steps: work * 2, units: work * tokensPerSecond + healthChecks, microseconds: micros)
+            rank.prefill = .init(
+                steps: work * tokensPerSecond / 16384, units: work * tokensPerSecond + healthChecks,
+                microseconds: micros)
             if shard.group.role != .prefill {
                 rank.decode = .init(steps: work * stepsPerSecond, units: work * 400, microseconds: micros)
                 rank.generated = accepted
@@ -234,14 +271,5 @@ struct CanaryBench {
                 rank.number = number
                 return rank
             }, output: output)
-    }
-}
-
-extension Health {
-    func endsGroup(load: Duration? = nil) -> Bool {
-        var view = GroupView(ranks: [])
-        view.health = self
-        view.load = load
-        return view.mustEndForTests(Timing(), awaitsNetwork: false)
     }
 }

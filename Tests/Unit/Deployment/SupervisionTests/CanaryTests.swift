@@ -62,8 +62,7 @@ private let mixed = ["mixed-0", "mixed-1"]
             bench.set(group, fault)
             #expect(bench.run(30) == [group], "phase \(phase)")
             #expect(bench.run(70) == [group] && bench.failing[group]?.evidence == evidence)
-            guard case .failing(_, let time, _) = bench[group] else { return #expect(Bool(false)) }
-            #expect(time >= Timing().unresponsiveAfter)
+            #expect(bench.badTime(of: group) >= Timing().unresponsiveAfter)
             bench.set(group, nil)
             bench.run(30)
             #expect(bench.failing.isEmpty)
@@ -105,7 +104,7 @@ private let mixed = ["mixed-0", "mixed-1"]
         #expect(bench.run(900) == [])
         #expect(groups.allSatisfy { bench[$0] != .unknown })
         let own = bench.calls.dropFirst(before).filter { $0.route.sender.group.name == "prefill-0" }
-        if bench["prefill-0"] == .busy { #expect(own.count == 1) }
+        if bench["prefill-0"] == .saturated { #expect(own.count == 1) }
     }
 
     @Test func `a stopped process is named, even if a pass could take long`() {
@@ -123,8 +122,7 @@ private let mixed = ["mixed-0", "mixed-1"]
         bench.run(200)
         bench.set("decode-0", .stopped)
         bench.run(18)
-        guard case .failing(_, _, let time) = bench["decode-0"] else { return #expect(Bool(false)) }
-        #expect(time < Timing().unresponsiveAfter / 2)
+        #expect(bench.failing["decode-0"] != nil && bench.badTime(of: "decode-0") < Timing().unresponsiveAfter / 2)
     }
 
     @Test func `the end of another engine does not delay the proof against a hung one`() {
@@ -133,10 +131,7 @@ private let mixed = ["mixed-0", "mixed-1"]
         bench.run(50)
         bench.engines.removeFirst()
         bench.run(30)
-        guard case .failing(_, _, let time) = bench["prefill-1"] else {
-            return #expect(Bool(false))
-        }
-        #expect(time >= Timing().unresponsiveAfter)
+        #expect(bench.ending == ["prefill-1"])
     }
 
     @Test func `one late answer does not delay the next finding`() {
@@ -219,18 +214,53 @@ private let mixed = ["mixed-0", "mixed-1"]
         bench.run(20)
         bench.set("decode-0", .full)
         bench.run(300)
-        guard case .failing(_, _, let time) = bench["decode-0"] else { return #expect(Bool(false)) }
-        #expect(time < .seconds(20))
+        #expect(bench.failing["decode-0"] != nil && bench.badTime(of: "decode-0") < .seconds(20))
     }
 
     @Test(arguments: [.frozen, .losesRequests] as [CanaryBench.Condition])
-    func `without the counters of a new SGLang a hang is found late, and that is said`(fault: CanaryBench.Condition) {
+    func `without the counters of a new SGLang a hang is told as a doubt, and ends late`(fault: CanaryBench.Condition) {
         var bench = CanaryBench(pair)
         bench.hasCounters = false
         bench.run(60)
         #expect(bench.analysis.warnings == [.noProgressCounters(GroupName("decode-0"))])
         bench.set("prefill-0", fault)
-        #expect(bench.run(290) == [] && bench.run(60) == ["prefill-0"])
+        #expect(bench.run(35) == ["prefill-0"] && bench.failing["prefill-0"]?.answers == .unknown)
+        #expect((265...320).contains(bench.secondsUntilEnd() ?? 0))
+    }
+
+    @Test func `long passes of an SGLang without counters never add up`() {
+        var bench = CanaryBench(pair)
+        bench.hasCounters = false
+        for _ in 1...20 {
+            bench.set("prefill-0", nil)
+            bench.run(15)
+            bench.set("prefill-0", .frozen)
+            bench.run(100)
+            #expect(bench.failing["prefill-0"] != nil && bench.badTime(of: "prefill-0") == .zero)
+        }
+    }
+
+    @Test(arguments: [.says("a b", rank: 2), .garblesLongPrompts] as [CanaryBench.Condition])
+    func `a partial fault is told as partial, and elections do not hide it`(fault: CanaryBench.Condition) {
+        var bench = serving(pair)
+        bench.engines[1].answersUsers = true
+        bench.set("decode-0", fault)
+        bench.run(50)
+        for _ in 1...8 {
+            #expect(bench.failing["decode-0"]?.isPartial == true)
+            bench.forget()
+            #expect((1...15).allSatisfy { _ in bench.run(1) == ["decode-0"] })
+        }
+        #expect(bench.ending == ["decode-0"])
+    }
+
+    @Test func `the old passes of a hung peer make no group slow`() {
+        var bench = serving(mixed)
+        bench.working = "mixed-1"
+        bench.set("mixed-1", .frozen)
+        bench.run(30)
+        bench.set("mixed-0", .slow(factor: 8))
+        #expect(bench.run(100) == ["mixed-1"])
     }
 
     @Test func `rejected drafts are a warning, and no failure`() {

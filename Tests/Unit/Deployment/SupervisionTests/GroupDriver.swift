@@ -16,6 +16,7 @@ struct GroupDriver {
     init(ranks: Int = 2) {
         machine = GroupMachine(policy: Self.policy)
         view = GroupView(ranks: (0..<ranks).map { Self.rank($0, nil) })
+        view.group = GroupName("prefill-0")
     }
 
     /// A generation that serves and was polled once.
@@ -75,7 +76,9 @@ struct GroupDriver {
 
     mutating func decide() -> GroupDecision {
         defer { stopwatch.endRound() }
-        return machine.decide(view, &stopwatch, at: now)
+        let decision = machine.decide(view, &stopwatch, at: now)
+        if decision.badTime.differs(from: view.badTime) { view.badTime = decision.badTime }
+        return decision
     }
 
     mutating func decide(after duration: Duration) -> GroupDecision {

@@ -3,14 +3,17 @@ import Supervision
 import Testing
 
 @Suite struct ServiceWatchTests {
-    /// One mixed engine that answers each request at once.
+    /// One mixed engine that answers each request at once, unless it is frozen.
     private struct Bench {
         var watch = ServiceWatch(.init())
         /// Nil is the right text.
         var text: String?
         var probe = ProbeResult.answers
+        /// When its idle scheduler has stopped.
+        var frozenAt: Duration?
+        private var open: (call: CanaryCall, since: Duration)?
         private(set) var requests: Set<ServiceWatch.Request> = []
-        private var elapsed = Duration.seconds(1000)
+        private(set) var elapsed = Duration.seconds(1000)
 
         var events: [WatchEvent.Kind] { watch.events.map(\.kind) }
 
@@ -25,13 +28,39 @@ import Testing
                     switch request {
                     case .probe(let shard, _):
                         watch.update(shard) { [probe] in $0.probed(probe, at: now, wall: wall) }
-                    case .test(let call):
-                        var answer = CanaryAnswer(to: call)
-                        answer.generator.reply = .answered(text ?? TestQuestion.all[call.question].prompt())
-                        _ = watch.answered(answer, at: now, wall: wall)
+                    case .test(let call): open = (call, elapsed)
                     }
                 }
+                guard let (call, since) = open, frozenAt == nil || elapsed - since >= call.wait else { continue }
+                let answer = answer(to: call)
+                watch.update(call.route.generator) { $0.read(answer.generator.signs, at: now) }
+                open = watch.answered(answer, at: now, wall: wall).map { ($0, elapsed) }
             }
+        }
+
+        private func answer(to call: CanaryCall) -> CanaryAnswer {
+            var rank = EngineSigns.Rank()
+            rank.timestamp = Int((frozenAt ?? elapsed).inSeconds)
+            rank.prefill = .init(steps: 1, units: 12, microseconds: 500_000)
+            var answer = CanaryAnswer(to: call)
+            answer.generator.signs = EngineSigns([rank])
+            if frozenAt == nil { answer.generator.reply = .answered(text ?? TestQuestion.all[call.question].prompt()) }
+            return answer
+        }
+    }
+
+    @Test(arguments: [0, 20]) func `a frozen idle engine is told within 30 s, and no forecast lies in the past`(
+        after: Int
+    ) {
+        var bench = Bench()
+        bench.run(seconds: after)
+        bench.frozenAt = bench.elapsed
+        bench.run(seconds: 30)
+        for _ in 0..<500 {
+            bench.run(seconds: 1)
+            #expect(bench.watch.result == .failing)
+            guard let forecast = bench.watch.groups[0].forecast, let since = forecast.since else { continue }
+            #expect(since + forecast.wait.lowerBound > WallTime(millisecondsSinceEpoch: 0) + bench.elapsed)
         }
     }
 

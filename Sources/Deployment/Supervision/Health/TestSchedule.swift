@@ -1,0 +1,88 @@
+// When a route gets its next test, and how long that test is. Tests are free while an engine has room or is in doubt.
+// On a full engine whose users get tokens, they have a budget of its time.
+
+import Base
+
+/// The tests of one length on one route.
+struct TestCost: Hashable, Sendable {
+    /// Short and long tests each get one such part of the time of a full engine.
+    private static let parts = 400
+
+    /// When the last one has ended.
+    private(set) var lastAt: Instant?
+    /// The time of the fastest one that has passed. The others have also waited.
+    private(set) var time: Duration?
+
+    mutating func note(passedIn duration: Duration? = nil, at now: Instant) {
+        lastAt = now
+        if let duration { time = min(time ?? duration, duration) }
+    }
+
+    func hasPaused(for pause: Duration, at now: Instant) -> Bool { lastAt.map { now - $0 >= pause } ?? true }
+
+    /// The pause has a limit, because all measured tests may have waited.
+    func isInBudget(pauseLimit: Duration, at now: Instant) -> Bool {
+        hasPaused(for: min((time ?? .zero) * Self.parts, pauseLimit), at: now)
+    }
+}
+
+/// Plans the next call of a route that has no open request.
+struct TestSchedule {
+    /// The time between two requests while something is in doubt.
+    static let shortPause = Duration.seconds(2)
+    private static let shortPauseLimit = Duration.seconds(600)
+    private static let longPauseLimit = Duration.seconds(3600)
+    /// A long test delays users and evicts their prefixes, also with room. It pauses for so many times its duration.
+    private static let longPauseFactor = 20
+    /// The intervals between two tests of a router, and between two long tests without users.
+    static let intervalsForRouter = 3
+    private static let intervalsWithoutUsers = 30
+
+    let route: CanaryRoute
+    let test: RouteTest
+    let engines: [CanaryEngine]
+    let interval: Duration
+    /// Whether right answers are still missing.
+    let isLearning: Bool
+    let hasUsers, doUsersFail: Bool
+    let now: Instant
+
+    private var isInDoubt: Bool {
+        let results = test.results
+        let hasFailed = (results.episode ?? results.past) != nil && results.outcome != .refused
+        return hasFailed || doUsersFail || engines.contains(where: \.isInDoubt)
+    }
+
+    private var isUrgent: Bool {
+        if test.turn == 0 || test.asked != nil { return true }
+        return test.results.outcome == .passed && (isLearning || test.results.episode != nil)
+    }
+
+    /// Nil if nothing is due. With `readsOnly`, a reading must first show that the engines have room.
+    var next: (isLong: Bool, readsOnly: Bool)? {
+        let pause = now - test.results.resultAt
+        // A router passes on no DP rank, so its test would advance the round robin of the users.
+        if route.isEntry, test.turn > 0, !isInDoubt, hasUsers { return nil }
+        if isUrgent { return (false, false) }
+        if isLongDue, test.long.lastAt == nil { return (true, false) }
+        if isInDoubt { return pause >= min(Self.shortPause, interval) ? (isLongDue, false) : nil }
+        if route.isEntry { return pause >= interval * Self.intervalsForRouter ? (false, false) : nil }
+
+        let isFull = test.fullAt != nil
+        guard pause >= (isFull ? RouteTest.nextWait : interval) else { return nil }
+        if isLongDue, test.long.isInBudget(pauseLimit: Self.longPauseLimit, at: now) { return (true, false) }
+        let isShortInBudget = test.short.isInBudget(pauseLimit: Self.shortPauseLimit, at: now)
+        if isShortInBudget, test.short.hasPaused(for: interval, at: now), isFull || !isLongDue { return (false, false) }
+        return (isLongDue, true)
+    }
+
+    private var isLongDue: Bool {
+        guard !route.isEntry, test.last?.isLong == false, test.short.time != nil else { return false }
+        guard !engines.contains(where: \.isInDoubt) else { return false }
+        if doUsersFail || test.longFailures.count == 1 { return true }
+        let intervals = hasUsers && test.long.time != nil ? 1 : Self.intervalsWithoutUsers
+        let ownTime = (test.long.time ?? .zero) - (test.short.time ?? .zero)
+        let pause = max(interval * intervals, min(ownTime * Self.longPauseFactor, Self.longPauseLimit))
+        return test.long.hasPaused(for: pause, at: now)
+    }
+}

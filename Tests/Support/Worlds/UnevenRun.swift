@@ -1,0 +1,89 @@
+// Runs one `UnevenFault` second by second, and judges what the users get. Excuse.swift has the bounds.
+
+import Base
+import ClusterState
+import Planning
+import Profiles
+import Supervision
+
+struct UnevenRun {
+    static let layouts = [("mixed", 3), ("1P1D", 5), ("4P1D", 7)].map {
+        Layout(shape: $0, nodes: $1, memfabric: "1.1.3")
+    }
+
+    private(set) var world: World
+    let fault: UnevenFault
+    private let bounds: UnevenBounds
+    private var generator: SeededGenerator
+    private let loadsBefore: Int
+    private let decodeBefore: [InstanceID]
+    private let hasPeer: Bool
+
+    private var second = 0
+    private var nextSwitch = 0
+    private var recentShares: [Double] = []
+    private var lastHarm = 0
+    /// How long requests have failed without a break, and how long the leader has called that ready.
+    private var harmSeconds = 0
+    private var untoldSeconds = 0
+
+    init(seed: UInt64) throws {
+        generator = SeededGenerator(seed: seed)
+        world = try generator.pick(Self.layouts).world(load: .seconds(240))
+        fault = UnevenFault(in: world, using: &generator)
+        bounds = UnevenBounds(fault: fault, load: world.load)
+        loadsBefore = world.loads
+        decodeBefore = world.state.current.filter { $0.role == .decode }.map(\.id)
+        hasPeer = world.state.current.count { [fault] in $0.role == fault.role } > 1
+        world.client.isJudging = false
+        world.traffic = Traffic(fault)
+        world.elect()
+        second = -generator.pick(Array(30..<50))
+    }
+
+    /// - Returns: the first bound that does not hold.
+    mutating func run() -> String? {
+        let lasts = [.stays, .returns].contains(fault.course)
+        while second < (lasts ? lastHarm + 400 : fault.course == .passes ? 200 : 1200) {
+            passSecond()
+            if !lasts, world.loads > loadsBefore { return "a fault that passes has cost a load" }
+            if world.loads - loadsBefore > bounds.loads {
+                return "the repair has cost \(world.loads - loadsBefore) loads"
+            }
+            if lasts, lastHarm > bounds.repairSeconds { return "requests still fail after \(lastHarm) s" }
+            if hasPeer, !decodeBefore.allSatisfy(world.answers) { return "decode is ended, and has served others" }
+            if hasPeer, harmSeconds > bounds.noticeSeconds { return "requests fail for \(harmSeconds) s beside a peer" }
+            if harmSeconds > 0, untoldSeconds > bounds.noticeSeconds { return "ready is told for \(untoldSeconds) s" }
+        }
+        return fault.course == .passes && !world.leader.tellsReady ? "the fault has passed, and is still told" : nil
+    }
+
+    private mutating func passSecond() {
+        if second == nextSwitch { switchFault() }
+        if let term = fault.termSeconds, second % term == 3 {
+            world.note("ELECTION")
+            world.elect()
+        }
+        second += 1
+        world.passSecondOfTraffic()
+        let share = world.traffic?.failedShare ?? 0
+        if share > 0 { lastHarm = second }
+        harmSeconds = share > 0 ? harmSeconds + 1 : 0
+        recentShares = recentShares.suffix(29) + [share]
+        let doesTenthFail = recentShares.reduce(0, +) / 30 >= 0.1
+        untoldSeconds = doesTenthFail && world.leader.tellsReady ? untoldSeconds + 1 : 0
+    }
+
+    private mutating func switchFault() {
+        let isActive = world.traffic?.isFaultActive == false
+        world.traffic?.isFaultActive = isActive
+        let mean = Double(isActive ? fault.badSeconds : fault.goodSeconds)
+        let seconds = max(1, Int((mean * Double.random(in: 0.7...1.3, using: &generator)).rounded()))
+        nextSwitch = second + seconds
+        if isActive, seconds > 6 { world.note("FAULT for \(seconds) s") }
+        guard case .link(let node) = fault.part else { return }
+        let absence = World.Absence(kind: .unplugged, time: world.now..<world.now + .seconds(seconds))
+        world.absences[node] = isActive ? absence : nil
+        world.updateRouters()
+    }
+}
