@@ -34,6 +34,8 @@ struct FailureCount: Sendable {
         }
         let isServing = cluster.state.service.current?.level != .notServing
         percent = isServing && !rates.isEmpty ? recent.percent(requestsPerSecond: rates.reduce(0, +)) : nil
+        // A new leader has no counts of its own yet.
+        if isServing, cluster.leadsFor < MetricsWindow.length { percent = percent ?? cluster.state.failedPercent }
     }
 
     private mutating func increase(_ cluster: ClusterKnowledge) -> ShardMetrics.Failures {

@@ -114,6 +114,9 @@ struct UnevenBounds {
         return 30 * ranks * (fault.course == .returns ? 4 : 1)
     }
 
+    /// The whole harm beside a healthy peer. Each generation may return twice before its bad time keeps it out.
+    func harmSeconds(loads: Int) -> Int { noticeSeconds * 3 * (loads + 1) }
+
     /// A test names only a group. So that group restarts in place, and then tries to leave each of its nodes. A path
     /// has two groups.
     private var steps: Int {

@@ -23,6 +23,7 @@ struct UnevenRun {
     private var nextSwitch = 0
     private var recentShares: [Double] = []
     private var lastHarm = 0
+    private var totalHarmSeconds = 0
     /// How long requests have failed without a break, and how long the leader has called that ready.
     private var harmSeconds = 0
     private var untoldSeconds = 0
@@ -53,6 +54,9 @@ struct UnevenRun {
             if lasts, lastHarm > bounds.repairSeconds { return "requests still fail after \(lastHarm) s" }
             if hasPeer, !decodeBefore.allSatisfy(world.answers) { return "decode is ended, and has served others" }
             if hasPeer, harmSeconds > bounds.noticeSeconds { return "requests fail for \(harmSeconds) s beside a peer" }
+            if hasPeer, lasts, totalHarmSeconds > bounds.harmSeconds(loads: world.loads - loadsBefore) {
+                return "requests have failed for \(totalHarmSeconds) s in all beside a peer"
+            }
             if harmSeconds > 0, untoldSeconds > bounds.noticeSeconds { return "ready is told for \(untoldSeconds) s" }
         }
         return fault.course == .passes && !world.leader.tellsReady ? "the fault has passed, and is still told" : nil
@@ -67,7 +71,7 @@ struct UnevenRun {
         second += 1
         world.passSecondOfTraffic()
         let share = world.traffic?.failedShare ?? 0
-        if share > 0 { lastHarm = second }
+        if share > 0 { (lastHarm, totalHarmSeconds) = (second, totalHarmSeconds + 1) }
         harmSeconds = share > 0 ? harmSeconds + 1 : 0
         recentShares = recentShares.suffix(29) + [share]
         let doesTenthFail = recentShares.reduce(0, +) / 30 >= 0.1

@@ -53,7 +53,7 @@ extension CanaryCall: WireDocument {
 }
 
 extension CanaryAnswer: WireDocument {
-    public var validated: CanaryAnswer? { shortened }
+    public var validated: CanaryAnswer? { call.validated == nil ? nil : shortened }
 }
 
 extension TestReport: WireDocument {

@@ -135,6 +135,7 @@ public struct Canary: Hashable, Sendable {
         guard var test = tests[route], let request = test.request, request.call.request == answer.call.request
         else { return nil }
         readSigns(of: answer, at: now)
+        test.hasOldSender = answer.call.isLong == nil
         if answer.call.readsOnly == true {
             guard request.call.readsOnly == true else { return nil }
             judgeReading(answer, &test, at: now)
@@ -157,7 +158,7 @@ public struct Canary: Hashable, Sendable {
             if episode.last.isDirect { forgetTimeouts() }
         }
         let mayChangeVerdict = test.results.outcome != before.results.outcome || before.results.isFailing
-        if mayChangeVerdict || before.asked != nil { changes += 1 }
+        if mayChangeVerdict || before.asked != nil || (before.awaitsLongTest && !route.isEntry) { changes += 1 }
         return test.request?.call
     }
 

@@ -49,7 +49,7 @@ public struct CanaryAnalysis: Sendable {
         let interval = timing.canaryInterval ?? .zero
         let memory = interval * TestSchedule.intervalsForRouter + CanaryCall.longestWait * 2
         let tests = canary.tests.sorted { $0.key < $1.key }.filter { now - $0.value.results.resultAt < memory }
-        for (route, test) in tests { credit(route, test.results) }
+        for (route, test) in tests { credit(route, test, canary) }
         creditAnswersToUsers(subjects, at: now)
         for (route, test) in tests { assignBlame(route, test.results, canary, at: now) }
         for subject in subjects { keepFinding(of: subject, canary, at: now, wall: wall) }
@@ -79,11 +79,15 @@ public struct CanaryAnalysis: Sendable {
         }
     }
 
-    /// The best route of an engine counts.
-    private mutating func credit(_ route: CanaryRoute, _ results: RouteResults) {
+    /// The best route of an engine counts. A successor must also pass a long test, if its predecessors have.
+    private mutating func credit(_ route: CanaryRoute, _ test: RouteTest, _ canary: Canary) {
+        let results = test.results
         if results.outcome == .busy, let wait = results.wait { delays[wait.engine] = wait.delay }
-        for shard in route.engines where self[shard] != .healthy {
-            if results.episode == nil, results.outcome == .passed {
+        for engine in canary.sides(of: route).map(\.engine) where self[engine.shard] != .healthy {
+            let shard = engine.shard
+            let lacksLongTest =
+                engine.awaitsTest && !route.isEntry && test.awaitsLongTest && canary.key.trustsLongTests(engine)
+            if results.episode == nil, results.outcome == .passed, !lacksLongTest {
                 health[shard] = .healthy
             } else if results.episode == nil, results.isSaturated {
                 health[shard] = .saturated
@@ -116,7 +120,7 @@ public struct CanaryAnalysis: Sendable {
         let answersUsers = canary.subjects[route.generator]?.hasAnsweredUsers(within: Self.userMemory, at: now) == true
         if isTestTrusted || engine.awaitsTest {
             let isKindTrusted = !episode.call.kind.isLong || canary.key.trustsLongTests(engine)
-            let addsBadTime = episode == results.episode && finding.work != .unclear && isKindTrusted && !isOfPath
+            let addsBadTime = episode == results.episode && !episode.last.mayBeHealthy && isKindTrusted && !isOfPath
             markFailing(blame.engine, finding, addsBadTime ? Self.period(of: episode) : nil)
         } else if isRefused || answersUsers {
             markUnverified(blame.engine, finding.symptom)

@@ -12,10 +12,10 @@ struct FailingRoute {
 
     /// Nil while other routes may still show which side is to blame.
     var blame: Blame? {
+        if episode.last.isDirect { return episode.last.blame }
         if let returned = canary.sides(of: route).first(where: { $0.engine.silentNode != nil }) {
             return Blame(returned.engine.shard, .alone)
         }
-        if episode.last.isDirect { return episode.last.blame }
         if let prefill = route.prefill { return blameInPair(prefill: prefill) }
         if route.isEntry {
             // A router also fails when its engines do, so they must have passed since.

@@ -107,7 +107,7 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
     public var isLong: Bool?
     /// Whether `rank` has a queue, although it runs nothing and awaits no transfer.
     public var isRankStalled: Bool?
-    /// What may explain that no token comes. `unclear` may be a long pass, so it adds no bad time.
+    /// What may explain that no token comes.
     public var work: TestReport.Delay?
     /// The node of the group that was silent. The group has not answered since.
     public var silentNode: NodeID?

@@ -87,8 +87,11 @@ struct LateTest {
             failure.work = work
             if work == .processesWork { failure.blame = failure.blame ?? Blame(holder.shard, .unexplained) }
         }
+        // Decode also stands still while its queue waits for a prefill group that it cannot reach.
         let still = sides.filter(\.subject.progress.isStill)
-        if still.count == 1, suspect == nil, sides.count == 2 { failure.blame = Blame(still[0].shard, .unexplained) }
+        if still.count == 1, suspect == nil, sides.count == 2, rank?.admitsNothing != true {
+            failure.blame = Blame(still[0].shard, .unexplained)
+        }
         return failure
     }
 
@@ -119,7 +122,11 @@ struct LateTest {
         if hasOutput || progress.hasComputed(since: horizon) {
             return Side(subject: subject, own: .advances)
         }
-        guard subject.engine.failsProbe else { return Side(subject: subject, own: .unclear, isConclusive: false) }
+        guard subject.engine.failsProbe else {
+            // An HTTP server that tokenizes cannot be read, and fails its probes only later.
+            let evidence: CanaryFinding.Evidence = subject.processesWork(at: now) ? .unreachable : .unexplained
+            return Side(subject: subject, own: .unclear, evidence: evidence, isConclusive: false)
+        }
         let own: Activity = subject.processesWork(at: now) ? .unclear : .stalled
         return Side(subject: subject, own: own, evidence: .unreachable, isConclusive: false)
     }

@@ -29,6 +29,11 @@ struct TestFailure: Hashable, Sendable {
 
     /// Whether an engine shows its own fault, whatever the other routes do.
     var isDirect: Bool { blame?.evidence.isDirect == true }
+    /// Whether users may cause it, by a long pass or by texts that the HTTP server must tokenize. No restart would help.
+    var mayBeHealthy: Bool {
+        work == .unclear || (work != nil && [.unreachable, .neverScheduled].contains(blame?.evidence))
+    }
+
     /// A late test may still pass. An error or a wrong text is final.
     var isFinal: Bool { symptom != .timeout && work == nil }
 }
@@ -50,7 +55,7 @@ struct Episode: Hashable, Sendable {
     var isPartial = false
 
     /// One failure may be chance.
-    var isConfirmed: Bool { isRepeated || last.isDirect || (isRelapse && last.work != .unclear) }
+    var isConfirmed: Bool { isRepeated || last.isDirect || (isRelapse && !last.mayBeHealthy) }
 }
 
 struct RouteResults: Hashable, Sendable {
@@ -112,7 +117,8 @@ struct RouteResults: Hashable, Sendable {
     mutating func keepWaiting(_ reason: Wait, for call: CanaryCall, hasTokens: Bool, at now: Instant) {
         if outcome == .refused { episode = nil }
         if let episode, reason.delay == .saturated {
-            let isSameTest = call.kind.repeats(episode.call.kind)
+            let isOfOneKind = episode.isPartial || episode.last.isRankStalled
+            let isSameTest = !isOfOneKind || call.kind.repeats(episode.call.kind)
             let isDisproved =
                 switch episode.last.symptom {
                 case .timeout: hasTokens && isSameTest
@@ -153,6 +159,12 @@ struct RouteResults: Hashable, Sendable {
         note(isRefusal ? .refused : .failed, at: now)
     }
 
+    /// No long test can run, so none could end its episode.
+    mutating func forgetLongTests() {
+        if episode?.call.isLong == true { episode = nil }
+        if past?.call.isLong == true { past = nil }
+    }
+
     /// The failures say nothing about this route.
     mutating func forgetEpisode() { episode = nil }
 
@@ -162,7 +174,7 @@ struct RouteResults: Hashable, Sendable {
     }
 
     private mutating func endEpisode() {
-        guard let ended = episode.take(), !isGuess(ended) else { return }
+        guard let ended = episode.take(), !isGuess(ended), !ended.last.mayBeHealthy else { return }
         past = ended
         past?.isPartial = true
     }

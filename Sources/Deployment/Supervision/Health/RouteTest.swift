@@ -38,6 +38,8 @@ struct RouteTest: Hashable, Sendable {
     private var shortSlot, longSlot: Int
     /// A test that has failed on another route, or under the last leader. It comes next.
     var asked: TestKind?
+    /// Whether its tests are sent by an agent of 2.1.0, which knows neither long tests nor readings.
+    var hasOldSender = false
     /// Whether the last request was another test than the one that fails.
     private var wasControl = false
     private(set) var short = TestCost()
@@ -65,11 +67,11 @@ struct RouteTest: Hashable, Sendable {
 
     /// Whether short tests pass, and the first long ones have no clear result yet.
     var awaitsLongTest: Bool {
-        guard short.time != nil, long.time == nil else { return false }
+        guard short.time != nil, long.time == nil, !hasOldSender else { return false }
         return long.lastAt == nil || request?.call.isLong == true || longFailures.count == 1
     }
 
-    func quietTime(at now: Instant) -> Duration { now - min(quietSince ?? now, results.episode?.since ?? now) }
+    func quietTime(at now: Instant) -> Duration { now - (quietSince ?? now) }
 
     // MARK: - Requests
 
@@ -166,7 +168,7 @@ struct RouteTest: Hashable, Sendable {
 
     /// An engine refuses the long test. Its context or its cache is too small, which is no fault.
     mutating func dropLongTest() {
-        if results.episode?.call.kind.isLong == true { results.forgetEpisode() }
+        results.forgetLongTests()
         longFailures = []
         asked = nil
         quietSince = nil
@@ -184,9 +186,9 @@ struct RouteTest: Hashable, Sendable {
         var failure = failure
         if failure.work != nil { failure.isProof = false }
         if results.episode == nil, !failure.isFinal { failure.age = max(failure.age, quietTime(at: now)) }
-        // No pass is so long. All that time was bad time.
+        // No healthy wait is so long. All that time was bad time.
         if failure.work != nil, quietTime(at: now) >= EngineProgress.longestPass {
-            if failure.work == .unclear { failure.age = quietTime(at: now) }
+            if failure.mayBeHealthy { failure.age = quietTime(at: now) }
             failure.work = nil
         }
         results.fail(failure, request, isRefusal: isRefusal, at: now, wall: wall)

@@ -64,7 +64,7 @@ struct TestSchedule {
         // A router passes on no DP rank, so its test would advance the round robin of the users.
         if route.isEntry, test.turn > 0, !isInDoubt, hasUsers { return nil }
         if isUrgent { return (false, false) }
-        if isLongDue, test.long.lastAt == nil { return (true, false) }
+        if allowsLong, test.long.lastAt == nil { return (true, false) }
         if isInDoubt { return pause >= min(Self.shortPause, interval) ? (isLongDue, false) : nil }
         if route.isEntry { return pause >= interval * Self.intervalsForRouter ? (false, false) : nil }
 
@@ -73,14 +73,20 @@ struct TestSchedule {
         if isLongDue, test.long.isInBudget(pauseLimit: Self.longPauseLimit, at: now) { return (true, false) }
         let isShortInBudget = test.short.isInBudget(pauseLimit: Self.shortPauseLimit, at: now)
         if isShortInBudget, test.short.hasPaused(for: interval, at: now), isFull || !isLongDue { return (false, false) }
-        return (isLongDue, true)
+        return (isLongDue, !test.hasOldSender)
+    }
+
+    /// A long test follows a short one that has passed.
+    private var allowsLong: Bool {
+        guard !route.isEntry, !test.hasOldSender, test.results.episode == nil else { return false }
+        return test.last?.isLong == false && test.short.time != nil
     }
 
     private var isLongDue: Bool {
-        guard !route.isEntry, test.last?.isLong == false, test.short.time != nil else { return false }
+        guard allowsLong else { return false }
+        if test.longFailures.count == 1 { return true }
         guard !engines.contains(where: \.isInDoubt) else { return false }
-        if doUsersFail || test.longFailures.count == 1 { return true }
-        let intervals = hasUsers && test.long.time != nil ? 1 : Self.intervalsWithoutUsers
+        let intervals = doUsersFail ? 0 : hasUsers && test.long.time != nil ? 1 : Self.intervalsWithoutUsers
         let ownTime = (test.long.time ?? .zero) - (test.short.time ?? .zero)
         let pause = max(interval * intervals, min(ownTime * Self.longPauseFactor, Self.longPauseLimit))
         return test.long.hasPaused(for: pause, at: now)

@@ -49,7 +49,8 @@ import Testing
 
     @Test(
         arguments: [
-            ("retraction", []), ("no-loads", []), ("rough-pair", []), ("rough-mixed", []), ("tokenizer", ["prefill-0"]),
+            ("retraction", []), ("no-loads", []), ("rough-pair", ["decode-0"]), ("rough-mixed", []),
+            ("tokenizer", ["prefill-0"]),
             ("compiler", ["decode-0"]), ("trace", ["decode-0"]), ("old-long-passes", ["prefill-0"]),
         ] as [(String, Set<String>)])
     func `a healthy wait ends no group, and is told only if no token comes`(recording: String, told: Set<String>) throws

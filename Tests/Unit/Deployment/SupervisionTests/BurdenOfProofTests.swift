@@ -160,6 +160,29 @@ private let pair = ["prefill-0", "decode-0"]
         #expect(bench.run(30) == ["decode-0"])
     }
 
+    @Test func `waves for the tokenizer never add up`() {
+        var bench = serving()
+        bench.working = "prefill-0"
+        for _ in 1...10 {
+            bench.set("prefill-0", .silent)
+            #expect(bench.run(100) == ["prefill-0"] && bench.ending == [])
+            bench.set("prefill-0", nil)
+            bench.run(20)
+        }
+    }
+
+    @Test func `short tests go on after long ones are refused`() {
+        var bench = serving()
+        bench.engines[1].answersUsers = true
+        for (condition, seconds) in [(.garblesLongPrompts, 30), (nil, 10), (.refusesLongPrompts, 200)]
+            as [(CanaryBench.Condition?, Int)]
+        {
+            bench.set("decode-0", condition)
+            bench.run(seconds)
+        }
+        #expect(bench["decode-0"] == .healthy)
+    }
+
     @Test func `one error after a long stall ends nothing`() {
         var bench = serving()
         bench.working = "decode-0"

@@ -190,12 +190,14 @@ private let mixed = ["mixed-0", "mixed-1"]
         #expect(bench.analysis.warnings == [.unknownAnswers(areStable: false)])
     }
 
-    @Test func `a successor that talks nonsense fails, and its partner does not`() {
+    @Test(arguments: [.says("a b"), .garblesLongPrompts] as [CanaryBench.Condition])
+    func `a successor that talks nonsense fails, and its partner does not`(fault: CanaryBench.Condition) {
         var bench = serving(pair)
         var new = CanaryBench(["decode-1"]).engines[0]
         (new.revision, new.awaitsTest, new.rightAnswers) = (2, true, bench.engines[0].rightAnswers)
         bench.engines.append(new)
-        bench.set("decode-1", .says("a b"))
+        bench.set("decode-1", fault)
+        #expect((1...10).allSatisfy { _ in !bench.run(1).contains("prefill-0") && bench["decode-1"] != .healthy })
         #expect(bench.run(30) == ["decode-1"])
     }
 
