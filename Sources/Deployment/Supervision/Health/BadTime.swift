@@ -16,6 +16,8 @@ public struct BadTime: Codable, Hashable, Sendable {
 
     /// Bad time grows so many times as fast as it drains.
     private static let drainFactor = 10
+    /// Signs of work raise the limit, but must not keep a failing group in the routers.
+    private static let reuseLimit = Duration.seconds(30)
     /// A smaller change is not worth an entry in the log. An election loses at most this time.
     private static let commitStep = Duration.seconds(5)
 
@@ -36,7 +38,7 @@ public struct BadTime: Codable, Hashable, Sendable {
 
     /// Whether the instance may return to the routers, or pass its trial.
     public var isLow: Bool { timeUntilLow == .zero }
-    var timeUntilLow: Duration { max(time - limit / 3, .zero) * Self.drainFactor }
+    var timeUntilLow: Duration { max(time - min(limit / 3, Self.reuseLimit), .zero) * Self.drainFactor }
     var remaining: Duration { limit - time }
 
     /// The node that was silent, until the engine answers again.

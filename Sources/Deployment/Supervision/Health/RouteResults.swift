@@ -54,8 +54,10 @@ struct Episode: Hashable, Sendable {
     /// Whether other tests of the route pass.
     var isPartial = false
 
-    /// One failure may be chance.
-    var isConfirmed: Bool { isRepeated || last.isDirect || (isRelapse && !last.mayBeHealthy) }
+    /// One failure may be chance. A rank that stalls beside working ones was examined twice before its test failed.
+    var isConfirmed: Bool {
+        isRepeated || last.isDirect || (isRelapse && !last.mayBeHealthy) || (last.isRankStalled && !last.isProof)
+    }
 }
 
 struct RouteResults: Hashable, Sendable {

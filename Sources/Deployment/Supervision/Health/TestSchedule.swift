@@ -33,7 +33,7 @@ struct TestSchedule {
     private static let shortPauseLimit = Duration.seconds(600)
     private static let longPauseLimit = Duration.seconds(3600)
     /// A long test delays users and evicts their prefixes, also with room. It pauses for so many times its duration.
-    private static let longPauseFactor = 20
+    private static let longPauseFactor = 5
     /// The intervals between two tests of a router, and between two long tests without users.
     static let intervalsForRouter = 3
     private static let intervalsWithoutUsers = 30
@@ -86,7 +86,7 @@ struct TestSchedule {
         guard allowsLong else { return false }
         if test.longFailures.count == 1 { return true }
         guard !engines.contains(where: \.isInDoubt) else { return false }
-        let intervals = doUsersFail ? 0 : hasUsers && test.long.time != nil ? 1 : Self.intervalsWithoutUsers
+        let intervals = (hasUsers || doUsersFail) && test.long.time != nil ? 1 : Self.intervalsWithoutUsers
         let ownTime = (test.long.time ?? .zero) - (test.short.time ?? .zero)
         let pause = max(interval * intervals, min(ownTime * Self.longPauseFactor, Self.longPauseLimit))
         return test.long.hasPaused(for: pause, at: now)
