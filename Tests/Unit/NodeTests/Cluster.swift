@@ -66,6 +66,12 @@ struct Cluster {
         #expect(simulation.invariants.violation == nil, sourceLocation: sourceLocation)
     }
 
+    /// The leader still commits for a moment after the status says ready. This waits for those commits too.
+    mutating func settleAndRest(sourceLocation: SourceLocation = #_sourceLocation) {
+        settle(sourceLocation: sourceLocation)
+        pass(.seconds(3), sourceLocation: sourceLocation)
+    }
+
     mutating func pass(_ duration: Duration, sourceLocation: SourceLocation = #_sourceLocation) {
         simulation.advance(to: simulation.now + duration)
         let violation = simulation.invariants.violation

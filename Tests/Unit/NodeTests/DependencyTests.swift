@@ -59,7 +59,7 @@ import WireProtocol
 
     @Test func `the preview of a restart of the store's owner names the groups that restart too`() throws {
         var cluster = try Cluster(.twoPrefills, nodes: 6) { $0.sharesStore() }
-        cluster.settle()
+        cluster.settleAndRest()
         let order = Order.restart(GroupName("prefill-0"))
         let preview = try cluster.preview([order], at: 3)
         #expect(preview.interrupts && preview.loads == 3, "\(preview)")

@@ -17,7 +17,7 @@ import Testing
 
     init() throws {
         cluster = try Cluster(.onePrefill, nodes: 4) { $0.deployment.engine = .sglang }
-        cluster.settle()
+        cluster.settleAndRest()
         old = try #require(try cluster.machine(0).state.deployment)
         new = old
         new.modelPath = Self.path

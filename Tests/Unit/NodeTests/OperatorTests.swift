@@ -189,7 +189,7 @@ import WireProtocol
     @Test(arguments: [true, false])
     func `the answer to an unconfirmed order says that it may still be carried out`(asksLeader: Bool) throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
-        cluster.settle()
+        cluster.settleAndRest()
         let leader = try #require(cluster.leader)
         let asked = asksLeader ? leader : cluster.follower
         // The leader has not noticed yet that the other nodes are unreachable.
@@ -205,7 +205,7 @@ import WireProtocol
         var cluster = try Cluster(.onePrefill, nodes: 5) { configuration in
             (configuration.logLimit, configuration.tailEntriesLimit) = (8, 0)
         }
-        cluster.settle()
+        cluster.settleAndRest()
         let old = try #require(cluster.leader)
         cluster.simulation.isolate(old)
         let id = cluster.simulation.ask(old, .propose(.start(nil)))

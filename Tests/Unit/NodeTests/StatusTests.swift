@@ -103,11 +103,14 @@ import WireProtocol
         let members = try cluster.status(cluster.follower).members
         #expect(members.filter(\.isSpare).map(\.node) == ["node-4", "node-6"])
         let crash = try #require(cluster.group("decode-0", by: 0).lastFailure)
+        // The wall clock and the clock of the log are each rounded to milliseconds.
+        let until = try #require(members[3].taints.first?.until)
+        #expect(abs((until - crash.time - Limits.failureMemory).inSeconds) < 0.002)
         let taints: [ClusterStatus.Taint] = [
             .init(
                 cause: .failures, effect: .preferNoSchedule,
                 why: "the failures of decode-0 point to it",
-                until: crash.time + Limits.failureMemory),
+                until: until),
             .init(cause: .order, effect: .noSchedule, why: "an operator has cordoned it", until: nil),
         ]
         #expect(members.map(\.taints) == [[], [], [], [taints[0]], [], [], [taints[1]]])
