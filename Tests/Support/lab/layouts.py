@@ -27,6 +27,7 @@ LAYOUTS = {
                    {"profile": "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms"}),
     "three nodes": Layout({"prefill": (1, 1), "decode": (1, 2)}),
     "two nodes": Layout({"prefill": (1, 1), "decode": (1, 1)}),
+    "two prefills": Layout({"prefill": (2, 1), "decode": (1, 1)}),
     "two mixed": Layout({"mixed": (2, 1)}),
 }
 

@@ -314,6 +314,11 @@ class Steps:
             return url and ask(f"{url}/rehearsal/fault", {"fault": fault})[0] == 200
         wait_for(f"{group} to take {fault}", is_taken, self._load_limit, pause=0.5)
 
+    def impair(self, target, fault):
+        """Gives a rank of real SGLang one of the faults of lab_faults.py."""
+        group = self.service.group(target.split("/")[0])
+        (self.service.find(target)[0].home / f"{group['name']}.g{group['generation']}.{fault}").touch()
+
     def fail_write(self, group):
         """The next KV write of this prefill group fails."""
         self.service.engine.fail_one_write(self.service.group(group))
@@ -356,6 +361,14 @@ class Steps:
         self.network.link(node.number, "up")
         self.service.apart.remove(node)
 
+    def flap(self, target, down, up, rounds):
+        """The link of that node goes down again and again, also after its rank has moved."""
+        self.service.apart.append(node := self.service.find(target)[0])
+        for state, seconds in [("down", down), ("up", up)] * int(rounds):
+            self.network.link(node.number, state)
+            self.wait(seconds)
+        self.service.apart.remove(node)
+
     def isolate(self, target):
         """The node keeps its carrier, and hears nobody."""
         self.service.apart.append(node := self.service.find(target)[0])
@@ -375,6 +388,13 @@ class Steps:
                 "nft", "add table ip block; add chain ip block in { type filter hook input priority 0; }; "
                 f"add rule ip block in ip saddr {{ {senders} }} tcp sport != {UNBLOCKED_PORTS} tcp dport != "
                 f"{UNBLOCKED_PORTS} drop"))
+
+    def cut(self, target, other):
+        """Drops all TCP between the nodes of two ranks, also that of their agents."""
+        self._blocked = [self.service.find(target)[0]]
+        run(*self._blocked[0].inside(
+            "nft", "add table ip block; add chain ip block in { type filter hook input priority 0; }; "
+            f"add rule ip block in ip saddr {self.service.find(other)[0].address} meta l4proto tcp drop"))
 
     def unblock(self):
         for node in self._blocked:

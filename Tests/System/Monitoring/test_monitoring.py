@@ -226,7 +226,8 @@ class Prometheus(ClusterTest):
             with self.raises(name):
                 for node in nodes:
                     node.end()
-        self.assertEqual(self.fired | {"GlmReduced", "GlmUnverified", "GlmFallbackStays", "GlmGroupNeedsOperator"},
+        self.assertEqual(self.fired | {"GlmReduced", "GlmUnverified", "GlmFallbackStays", "GlmGroupNeedsOperator",
+                                       "GlmRequestsFail"},
                          set(re.findall(r"- alert: (\w+)", (SHIPPED / "alerts.yml").read_text())))
 
     def test_nonsense_from_the_first_start_raises_an_alert(self):
@@ -242,6 +243,20 @@ class Prometheus(ClusterTest):
         self.start_prometheus()
         with self.raises("GlmGroupNeedsOperator", group="decode-0"):
             self.cluster.start()
+
+    def test_failing_requests_of_users_raise_an_alert_and_restart_nothing(self):
+        self.fired = set()
+        self.form(timing=self.cluster.settings["timing"] | {"canary_interval": "off"})
+        self.start_prometheus()
+
+        def fails_another_write():
+            ask(f"{self.cluster.group('prefill-0')['url']}/rehearsal/fault", {"fault": "failed-write"})
+            return self.status()["service"]["failed_percent"]
+        with Client(self.status()["routers"][0]["url"], [Question(tokens=2)], users=2, pause=0.2):
+            with self.raises("GlmRequestsFail"):
+                wait_for("the share of failed requests", fails_another_write, 90, pause=0.5)
+            self.assertFalse(self.status()["ready"])
+        self.assertEqual([group["restarts"] for group in self.status()["groups"]], [0, 0])
 
     def test_a_fallback_that_stays_raises_an_alert(self):
         self.fired = set()

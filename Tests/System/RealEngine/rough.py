@@ -19,7 +19,7 @@ import sys
 import threading
 import time
 
-from lab import Client, LabError, Question, ask, chat, isolate, request
+from lab import Client, LabError, Question, ask, chat, isolate, request, wait_for
 from lab.engines import ENGINES, Rehearsal, SGLang
 from lab.layouts import PASS_TOKENS
 from lab.service import Service
@@ -169,7 +169,7 @@ class Timeline:
     def __init__(self, service):
         self.service, self.phase, self.failures = service, "start", []
         self._loads, self._downtime = service.loads(), service.status()["service"]["downtime_seconds"]
-        self._facts = {}
+        self._facts, self._ejections = {}, set()
 
     def tell(self, text, is_failure=False):
         line = f"{time.strftime('%H:%M:%S')}  {self.phase:17}{'WRONG: ' * is_failure}{text}\n"
@@ -182,6 +182,9 @@ class Timeline:
     def has_loaded(self):
         return self.service.loads() != self._loads
 
+    def _is_without_tokens(self):
+        return self.phase.endswith("wave")
+
     def _read(self):
         """Yields each fact of the status, and whether it is a failure."""
         for load in self.service.loads() - self._loads:
@@ -189,13 +192,19 @@ class Timeline:
         if not (status := self.service.status()):
             yield "the agent does not answer", True
             return
-        yield f"ready {status['ready']}, serving {status['serving']}", status["serving"] is False
+        must_serve = not self._is_without_tokens()
+        if not must_serve:
+            self._downtime = status["service"]["downtime_seconds"]
+        yield f"ready {status['ready']}, serving {status['serving']}", must_serve and status["serving"] is False
+        if status["service"]["failed_percent"]:
+            yield "requests of users fail", self.phase.endswith(("cancels", "refusals"))
         for cause, seconds in status["service"]["downtime_seconds"].items():
             if cause != "firstStart" and seconds > self._downtime.get(cause, 0):
                 yield f"an outage is booked as {cause}", True
         for group in status["groups"] + status["routers"]:
             text = f"{group['name']} is {group['state']}, serving {group['serving']}: {group['why'] or ''}"
-            yield text.removesuffix(": "), group["serving"] is False or bool(FAILED_TRANSFER.search(text))
+            is_down = must_serve and group["serving"] is False
+            yield text.removesuffix(": "), is_down or bool(FAILED_TRANSFER.search(text))
         for note in status["notes"]:
             is_wrong = note["severity"] != "info" and bool(FAILED_TRANSFER.search(note["text"]))
             yield f"{note['severity']}: {note['text']}", is_wrong
@@ -213,7 +222,10 @@ class Timeline:
     def check_commands(self):
         """An ejection may begin and end between two looks. `why` may know more than the status."""
         events, why = (self.service.glm(command, check=False).stdout.splitlines() for command in ("events", "why"))
-        for line in [event for event in events if "gets no requests" in event] + [*filter(FAILED_TRANSFER.search, why)]:
+        ejections = {event for event in events if "gets no requests" in event}
+        if self._is_without_tokens():
+            self._ejections = ejections
+        for line in sorted(ejections - self._ejections) + [*filter(FAILED_TRANSFER.search, why)]:
             if (text := line.strip()[:240]) not in "".join(self.failures):
                 self.tell(text, is_failure=True)
 
@@ -256,6 +268,9 @@ def send(traffic, timeline, kind, dice):
         timeline.tell(f"ends; {result}" + f"; the other user: {outcomes(user.chats)}" * bool(user.chats))
     except LabError as error:
         timeline.tell(f"ends; {error}", is_failure=True)
+    # Requests have really failed or waited in these. The next phase must begin with a ready cluster.
+    if kind in ("wave", "full-queue"):
+        wait_for("a ready cluster", lambda: traffic.service.status().get("ready"), 700, pause=1)
     time.sleep(rest)
 
 

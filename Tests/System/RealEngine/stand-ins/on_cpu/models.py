@@ -7,6 +7,7 @@ import functools
 import os
 import time
 
+from lab_faults import garble_if_asked
 from lab_stalls import stall_if_asked
 from sglang.srt.layers.attention.torch_native_backend import TorchNativeAttnBackend
 from sglang.srt.managers.scheduler_components.idle_sleeper import IdleSleeper
@@ -40,6 +41,7 @@ def with_time_of_a_large_model(forward):
         else:
             time.sleep(seconds)
         result = forward(model, input_ids, positions, forward_batch, *arguments, **options)
+        garble_if_asked(forward_batch, result)
         time.sleep(max(0, end - time.monotonic()))
         return result
     return delayed
