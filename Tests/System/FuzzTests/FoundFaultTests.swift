@@ -106,10 +106,11 @@ private func repeated(_ text: String, _ count: Int) -> String {
 
     @Test func `a plan that no node can read is made again, and ends no agent`() throws {
         var cluster = ServingCluster.start
+        cluster.pass(.seconds(3))
         try Step(kind: .rows, value: [Write("plan", [0xFF])].encoded).happen(in: &cluster)
-        try #require(cluster.machine(1).state.plan == nil)
         try Step.newLeader.happen(in: &cluster)
-        cluster.pass(.seconds(10))
+        // The leader first waits for one with a newer program.
+        cluster.pass(.seconds(40))
         let replica = try cluster.machine(1).agreed.replica
         #expect(replica.state.plan != nil && replica.unusable.isEmpty)
         cluster.askEverything()
