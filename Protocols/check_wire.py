@@ -109,7 +109,7 @@ def words_missing(vectors):
     written = [row for vector in vectors for row in rows(vector["rule"], cbor2.loads(bytes.fromhex(vector["hex"])))]
     seen = " ".join([vector["diagnostic"] for vector in vectors] + [diagnostic(cbor2.loads(row)) for _, row in written])
     words = {word for word in re.findall(r'"(\w+)"', GRAMMAR) if f'"{word}"' not in seen}
-    return sorted(words | set(re.findall(r"^row-\w+", GRAMMAR, re.MULTILINE)) - {rule for rule, _ in written})
+    return sorted(words | set(re.findall(r"^row-[\w-]+", GRAMMAR, re.MULTILINE)) - {rule for rule, _ in written})
 
 
 def main():
