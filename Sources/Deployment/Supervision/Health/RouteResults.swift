@@ -29,7 +29,7 @@ struct TestFailure: Hashable, Sendable {
 
     /// Whether an engine shows its own fault, whatever the other routes do.
     var isDirect: Bool { blame?.evidence.isDirect == true }
-    /// Whether users may cause it, by a long pass or by texts that the HTTP server must tokenize. No restart would help.
+    /// Whether users may cause it, by a long pass or by texts for the tokenizer. No restart would help.
     var mayBeHealthy: Bool {
         work == .unclear || (work != nil && [.unreachable, .neverScheduled].contains(blame?.evidence))
     }
