@@ -152,15 +152,18 @@ extension EndToEnd {
                 modelPath: ClusterSettings.modelPath,
                 engine: .command(["sh", "-c", "touch \(mark)"]))
             try awaitRefusal(of: deployment, for: "sh -c touch", in: .programs, cluster, intruder)
-            let (heartbeat, index) = try #require(intruder.heartbeat)
-            let term = heartbeat.term.next
-            let entry = LogEntry(index: index.next, term: term, payload: .command([]))
-            let append = RaftMessage.Kind.append(
-                previousIndex: index, previousTerm: heartbeat.term, entries: [entry], commit: entry.index)
-            intruder.send(.raft(RaftMessage(term: term, append, cluster: heartbeat.cluster)))
+            // The leader may change on a busy machine. An entry of an old term is harmless, and no agent minds it.
             try cluster.wait(for: "all agents to drop it") {
-                cluster.nodes.prefix(3).allSatisfy {
-                    cluster.agentLog($0).contains("it claims to lead, but no voter follows it")
+                let (heartbeat, index) = try #require(intruder.heartbeat)
+                let term = heartbeat.term.next
+                let entry = LogEntry(index: index.next, term: term, payload: .command([]))
+                let append = RaftMessage.Kind.append(
+                    previousIndex: index, previousTerm: heartbeat.term, entries: [entry], commit: entry.index)
+                intruder.send(.raft(RaftMessage(term: term, append, cluster: heartbeat.cluster)))
+                return cluster.loop.run(within: .seconds(10)) {
+                    cluster.nodes.prefix(3).allSatisfy {
+                        cluster.agentLog($0).contains("it claims to lead, but no voter follows it")
+                    }
                 }
             }
         }
