@@ -1,5 +1,5 @@
 // A simple model of the time and the memory that requests need. Prefill computes one prompt at a time, in chunks. The
-// network carries one cache at a time. The data parallel ranks share the cache, and each has its own running batch.
+// network carries one cache at a time. Each data parallel rank has its own cache and its own running batch.
 
 import Base
 import EventLoop
@@ -51,8 +51,7 @@ final class LoadModel {
     private let fabric: ForwardFabric
     private let dies = Resource(capacity: 1)
     private let network = Resource(capacity: 1)
-    private let cache: Resource
-    private let batches: [Resource]
+    private let caches, batches: [Resource]
     /// Closed while a chunk of a prompt is computed.
     private let passes = Gate()
     private var nextRank = 0
@@ -68,8 +67,8 @@ final class LoadModel {
         self.settings = settings
         self.fabric = fabric
         let share = arguments.flags.uses("--mem-fraction-static").last?.first.flatMap { Double($0) }
-        cache = Resource(capacity: max(1, settings.memoryTokens * (share ?? 1)))
         ranks = Array(repeating: RankLoad(), count: arguments.attentionRanks)
+        caches = ranks.map { _ in Resource(capacity: max(1, settings.memoryTokens * (share ?? 1))) }
         batches = ranks.map { _ in Resource(capacity: Double(arguments.runningLimit)) }
         snapshot = (loop.wallTime, ranks)
     }
@@ -114,7 +113,7 @@ final class LoadModel {
     func reserveRoom(for reply: GenerationReply, then next: @escaping () -> Void) {
         let (start, isDecode) = (loop.now, arguments.role == .decode)
         move(reply, to: isDecode ? .prealloc : .waiting)
-        cache.claim(Double(reply.promptTokens + reply.request.tokenLimit), for: reply) { [self] in
+        caches[reply.rank].claim(Double(reply.promptTokens + reply.request.tokenLimit), for: reply) { [self] in
             if isDecode {
                 add(seconds(since: start) * 1000, to: "kv_transfer_alloc_ms_sum", reply)
             } else {
@@ -164,7 +163,7 @@ final class LoadModel {
     func release(_ reply: GenerationReply) {
         if reply.stage == .computing { passes.isOpen = true }
         move(reply, to: nil)
-        for resource in [dies, network, batches[reply.rank], cache] { resource.release(reply) }
+        for resource in [dies, network, batches[reply.rank], caches[reply.rank]] { resource.release(reply) }
     }
 
     /// SGLang counts every end as a request. It counts a failed transfer also if the client has left meanwhile.
@@ -268,7 +267,7 @@ final class LoadModel {
             lines += ranks[rank].repeatedMetrics(labels: labels)
             guard place == 0 else { continue }
             lines +=
-                ranks[rank].ownMetrics(labels: labels) + ["token_usage{\(labels)} \(cache.usage)"]
+                ranks[rank].ownMetrics(labels: labels) + ["token_usage{\(labels)} \(caches[rank].usage)"]
         }
         return lines.sorted().map { "sglang:\($0)\n" }.joined()
     }
