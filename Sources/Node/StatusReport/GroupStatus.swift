@@ -78,7 +78,8 @@ extension StatusReport {
 
     /// Whether the first test of a new generation only waits in the queue of a deployment that has passed.
     private func waitsBehindUsers(_ tests: TestReport?) -> Bool {
-        guard tests?.result == .pending, state.rightAnswers(ofRevision: state.revision) != nil else { return false }
+        let hasPassedLongTest = state.rightAnswers(ofRevision: state.revision)?.last?.isEmpty == false
+        guard tests?.result == .pending, hasPassedLongTest else { return false }
         return leaderView.groups.contains { $0.tests?.delay == .saturated }
     }
 

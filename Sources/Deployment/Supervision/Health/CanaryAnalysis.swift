@@ -79,14 +79,14 @@ public struct CanaryAnalysis: Sendable {
         }
     }
 
-    /// The best route of an engine counts. A successor must also pass a long test, if its predecessors have.
+    /// The best route of an engine counts. A new engine also awaits the result of a long test.
     private mutating func credit(_ route: CanaryRoute, _ test: RouteTest, _ canary: Canary) {
         let results = test.results
         if results.outcome == .busy, let wait = results.wait { delays[wait.engine] = wait.delay }
         for engine in canary.sides(of: route).map(\.engine) where self[engine.shard] != .healthy {
             let shard = engine.shard
-            let lacksLongTest =
-                engine.awaitsTest && !route.isEntry && test.awaitsLongTest && canary.key.trustsLongTests(engine)
+            let isNew = engine.awaitsTest || engine.hasPassed == false
+            let lacksLongTest = isNew && !route.isEntry && test.awaitsLongTest
             if results.episode == nil, results.outcome == .passed, !lacksLongTest {
                 health[shard] = .healthy
             } else if results.episode == nil, results.isSaturated {

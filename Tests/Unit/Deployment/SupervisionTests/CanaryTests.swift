@@ -201,6 +201,17 @@ private let mixed = ["mixed-0", "mixed-1"]
         #expect(bench.run(30) == ["decode-1"])
     }
 
+    @Test func `a first start is never verified if its long answers are wrong`() {
+        var bench = CanaryBench(pair)
+        for index in bench.engines.indices { bench.engines[index].hasPassed = false }
+        bench.set("decode-0", .garblesLongPrompts)
+        for _ in 1...60 {
+            bench.run(1)
+            #expect(bench["decode-0"] != .healthy || bench.report(of: "decode-0")?.result == .unverified)
+        }
+        #expect(bench.report(of: "decode-0")?.result == .unverified)
+    }
+
     @Test func `a new leader finds an HTTP server that hangs`() {
         var bench = serving(pair)
         bench.set("decode-0", .silent)
