@@ -67,6 +67,13 @@ import WireProtocol
         #expect(many.accused?.worldRanks.count == Accused.rankLimit)
     }
 
+    @Test(arguments: [(0, true), (-1, false), (3, false)])
+    func `the result of a test must name a question that exists`(question: Int, isValid: Bool) {
+        let route = CanaryRoute(ShardID(group: GroupName("mixed-0"), generation: Generation(1), rank: .master))
+        let call = CanaryCall(route, request: 7, question: question, slot: 0, rank: nil, wait: .seconds(5))
+        #expect((CanaryAnswer(to: call).validated != nil) == isValid)
+    }
+
     @Test func `a reason with a negative rank is refused`() throws {
         let bytes = try forged(EndReason.drained(RankPlace(NodeRank(7), on: NodeID("a"))), "7", "-7")
         #expect(throws: CBORError.self) { try EndReason(decoding: bytes) }
