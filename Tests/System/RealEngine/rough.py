@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Sends rough traffic to healthy engines. The agents must start no load, book no outage, and eject no group.
+Only a group whose tokenizer is flooded really gives no answers, so the agents may tell that and eject it.
 
 A seed mixes the kinds of traffic. Each kind comes once before any repeats, even if the time is over by then.
 The layouts share the time. Only the first has transfers. Only the second can eject a group.
@@ -71,6 +72,7 @@ class Traffic:
     def __init__(self, service):
         self.service, self.url = service, f"{service.url}/v1/chat/completions"
         self.short, self.medium, self.long = (service.engine.question(words, 24) for words in (6, 1000, 2000))
+        self.tokenizing = None
 
     def _chats(self, questions):
         chats = at_once(lambda question: chat(self.service.url, question, timeout=TIMEOUT), questions)
@@ -100,6 +102,7 @@ class Traffic:
     def wave(self, dice):
         names = sorted(group["name"] for group in self.service.status()["groups"] if group["role"] != "store")
         group = self.service.group(dice.choice(names))
+        self.tokenizing = group["name"]
         return f"{group['name']} has tokenized for {tokenizer_wave(group['url'], dice.uniform(35, 70)):.0f} s"
 
     def retraction(self, dice):
@@ -166,8 +169,9 @@ class Traffic:
 class Timeline:
     """Prints the phases and the changes of the status. `failures` has all that must not happen."""
 
-    def __init__(self, service):
+    def __init__(self, service, traffic):
         self.service, self.phase, self.failures = service, "start", []
+        self._traffic = traffic
         self._loads, self._downtime = service.loads(), service.status()["service"]["downtime_seconds"]
         self._facts, self._ejections = {}, set()
 
@@ -203,7 +207,7 @@ class Timeline:
                 yield f"an outage is booked as {cause}", True
         for group in status["groups"] + status["routers"]:
             text = f"{group['name']} is {group['state']}, serving {group['serving']}: {group['why'] or ''}"
-            is_down = must_serve and group["serving"] is False
+            is_down = group["serving"] is False and (must_serve or group["name"] != self._traffic.tokenizing)
             yield text.removesuffix(": "), is_down or bool(FAILED_TRANSFER.search(text))
         for note in status["notes"]:
             is_wrong = note["severity"] != "info" and bool(FAILED_TRANSFER.search(note["text"]))
@@ -224,7 +228,7 @@ class Timeline:
         events, why = (self.service.glm(command, check=False).stdout.splitlines() for command in ("events", "why"))
         ejections = {event for event in events if "gets no requests" in event}
         if self._is_without_tokens():
-            self._ejections = ejections
+            self._ejections |= {event for event in ejections if self._traffic.tokenizing in event}
         for line in sorted(ejections - self._ejections) + [*filter(FAILED_TRANSFER.search, why)]:
             if (text := line.strip()[:240]) not in "".join(self.failures):
                 self.tell(text, is_failure=True)
@@ -282,7 +286,7 @@ def try_layout(layout, seconds, arguments):
         service.set_times(token=TOKEN_SECONDS, prefill=PASS_SECONDS / PASS_TOKENS)
         traffic = Traffic(service)
         print(f"{layout}: ready after {service.form():.0f} s in {service.directory}", flush=True)
-        timeline = Timeline(service)
+        timeline = Timeline(service, traffic)
         with timeline.watching():
             for number, kind in phases(kinds, f"{arguments.seed} {layout}", seconds):
                 timeline.phase = f"{number} {kind}"
