@@ -71,7 +71,10 @@ public final class CanaryClient {
             }
             reachable.gather({ readSigns(of: $0, addresses, withOutput: isLate, completion: $1) }) {
                 for (engine, signs) in zip(reachable, $0) { answer[engine].signs = signs }
-                for engine in call.route.engines { answer[engine].reply = request.replies[engine] }
+                for engine in call.route.engines {
+                    answer[engine].reply = request.replies[engine]
+                    answer[engine].isOwnError = request.replies[engine]?.isOwnError
+                }
                 for engine in request.overloaded { answer[engine].isOverloaded = true }
                 self.keep(request, of: call.route)
                 completion(answer)
@@ -224,6 +227,12 @@ extension CanaryAnswer.Reply {
         case .success(let response): self = .refused(EngineProbe.text(response))
         case .failure(let error): self = .unreachable(error.reason)
         }
+    }
+
+    /// Each error of a transfer in `disaggregation/decode.py` of SGLang 1.0.1 has one of these words.
+    fileprivate var isOwnError: Bool? {
+        guard case .failed(let text) = self else { return nil }
+        return !["handshake", "transfer", "bootstrap", "checksum"].contains { text.contains($0) }
     }
 
     fileprivate var isError: Bool { if case .answered = self { false } else { true } }

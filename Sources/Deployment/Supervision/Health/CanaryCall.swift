@@ -70,6 +70,8 @@ public struct CanaryAnswer: Codable, Hashable, Sendable {
         public var signs: EngineSigns?
         /// True if `reply` only says that the queue is full, or that the request has waited too long.
         public var isOverloaded: Bool?
+        /// True if `reply` is an error that does not speak of the transfer.
+        public var isOwnError: Bool?
 
         /// Whether the engine takes no such request, however much room it has.
         var isRefused: Bool { if case .refused = reply { isOverloaded != true } else { false } }
