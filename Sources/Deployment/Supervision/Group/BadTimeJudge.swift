@@ -43,7 +43,7 @@ struct BadTimeJudge: Hashable, Sendable {
         else {
             if badTime.finding?.answers != .no { badTime.drain(for: round.now - judgedAt) }
             badSince.track(badTime.time > .zero, at: round.now)
-            if !badTime.isLow { round.decideAgain(at: round.now + max(badTime.timeUntilLow, .seconds(1))) }
+            if badTime.time > .zero { round.decideAgain(at: round.now + max(badTime.timeUntilNextLevel, .seconds(1))) }
             return nil
         }
         count(period.span, limit: limit, at: round.now)

@@ -37,8 +37,10 @@ public struct BadTime: Codable, Hashable, Sendable {
     public var isEmpty: Bool { time == .zero && finding == nil && silence == nil }
 
     /// Whether the instance may return to the routers, or pass its trial.
-    public var isLow: Bool { timeUntilLow == .zero }
-    var timeUntilLow: Duration { max(time - min(limit / 3, Self.reuseLimit), .zero) * Self.drainFactor }
+    public var isLow: Bool { time <= lowLevel }
+    private var lowLevel: Duration { min(limit / 3, Self.reuseLimit) }
+    /// How long it must drain to become low, or else zero.
+    var timeUntilNextLevel: Duration { (isLow ? time : time - lowLevel) * Self.drainFactor }
     var remaining: Duration { limit - time }
 
     /// The node that was silent, until the engine answers again.
