@@ -34,6 +34,7 @@ extension ReplicatedState {
         var engine = CanaryEngine(instance.shard(.master))
         engine.finding = badTime(of: instance.id).finding
         engine.silentNode = badTime(of: instance.id).silentNode
+        engine.hasMuchBadTime = !badTime(of: instance.id).isLow
         engine.hasPassed = instance.hasPassed
         engine.revision = instance.revision
         engine.rightAnswers = answers ?? []

@@ -21,7 +21,7 @@ import Testing
 
     @Test func `all nodes of a group that does not answer read their logs once before its end`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
-        cluster.settle()
+        cluster.settleAndRest()
         try wedge("decode-0", in: &cluster)
         cluster.wait { (try? $0.group("decode-0", by: 0).generation) == 2 }
         #expect(logReads(cluster, of: "decode-0").count == 2, "\(cluster.story)")
@@ -35,7 +35,7 @@ import Testing
     @Test(arguments: [false, true])
     func `a new leader does not say that a hung group serves, until it answers again`(recovers: Bool) throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
-        cluster.settle()
+        cluster.settleAndRest()
         try wedge("decode-0", in: &cluster)
         cluster.wait { (try? $0.machine(0).state.service.current?.level) == .notServing }
         let (old, next) = (try #require(cluster.leader), cluster.follower)

@@ -64,7 +64,8 @@ public struct Canary: Hashable, Sendable {
 
     /// The first test of a route repeats the one for which an engine has its finding.
     private func newTest(of route: CanaryRoute, offset: Int, at now: Instant) -> RouteTest {
-        var test = RouteTest(offset: offset, at: now)
+        // Each leader begins at another rank. Otherwise frequent elections would keep the tests from the last ranks.
+        var test = RouteTest(offset: offset + Int(now.nanoseconds / 1_000_000_000), at: now)
         let finding = sides(of: route).compactMap(\.engine.finding).first { $0.route.last == route.generator.group }
         test.asked = finding.map { TestKind(slot: max($0.rank ?? 0, 0), rank: $0.rank, isLong: $0.isLong == true) }
         return test
@@ -99,7 +100,7 @@ public struct Canary: Hashable, Sendable {
                 calls.append(open.call)
             } else {
                 let schedule = TestSchedule(
-                    route: route, test: test, engines: sides(of: route).map(\.engine), interval: interval,
+                    route: route, test: test, sides: sides(of: route), interval: interval,
                     isLearning: key.isLearning(generator.engine, turn: test.turn), hasUsers: hasUsers,
                     doUsersFail: doUsersFail, now: now)
                 if let next = schedule.next {
@@ -154,7 +155,7 @@ public struct Canary: Hashable, Sendable {
         tests[route] = test
         if let episode = test.results.episode {
             let isTrusted = !episode.call.kind.isLong || sides(of: route).allSatisfy { key.trustsLongTests($0.engine) }
-            if before.results.episode == nil, isTrusted { askSiblings(of: route, for: episode.call.kind) }
+            if before.results.episode == nil, isTrusted { askSiblings(toRepeat: episode.call) }
             if episode.last.isDirect { forgetTimeouts() }
         }
         let mayChangeVerdict = test.results.outcome != before.results.outcome || before.results.isFailing
@@ -163,12 +164,13 @@ public struct Canary: Hashable, Sendable {
     }
 
     /// The same test on the other routes shows which side is to blame.
-    private mutating func askSiblings(of route: CanaryRoute, for kind: TestKind) {
-        for other in siblings(of: route) where tests[other]?.results.episode == nil {
-            let sharesGenerator = other.generator == route.generator
-            tests[other]?.asked = TestKind(
-                slot: kind.slot, rank: sharesGenerator ? kind.rank : nil, isLong: kind.isLong)
-        }
+    private mutating func askSiblings(toRepeat call: CanaryCall) {
+        for other in siblings(of: call.route) where tests[other]?.results.episode == nil { ask(other, toRepeat: call) }
+    }
+
+    private mutating func ask(_ route: CanaryRoute, toRepeat call: CanaryCall) {
+        let rank = route.generator == call.route.generator ? call.rank : nil
+        tests[route]?.asked = TestKind(slot: call.slot, rank: rank, isLong: call.kind.isLong)
     }
 
     /// Begins the test, unless an engine is full and all work for their users. That needs two readings.
@@ -237,7 +239,8 @@ public struct Canary: Hashable, Sendable {
             }
             switch answer[shard].reply {
             // Each side reports a failed transfer. If only decode does, it has not reached prefill.
-            case .failed(let text): fail(text, shard == route.prefill ? .reportsError : nil)
+            case .failed(let text):
+                fail(text, shard == route.prefill || answer[shard].isOwnError == true ? .reportsError : nil)
             case .unreachable(let text): fail(text, .unreachable)
             case .refused(let text):
                 // An engine with a full queue gives no token here. Otherwise the test would wait.
@@ -320,8 +323,7 @@ public struct Canary: Hashable, Sendable {
         test.countSteps(answer)
         let late = lateTest(answer, test, generator: generator, at: now)
         let sides = late.sides
-        let isPrefillIdle = sides.count == 2 && sides[0].own != .advances
-        if isPrefillIdle { askForComparison(&test) }
+        if sides.count == 2 { askForComparison(&test, without: sides.filter { $0.own != .advances }.map(\.shard)) }
         let failure = late.timeout(of: sides)
         guard sides.activity == .advances || !failure.isDirect,
             let holder = sides.holder(isQueuedInDecode: late.isQueuedInDecode),
@@ -380,16 +382,16 @@ public struct Canary: Hashable, Sendable {
         }
     }
 
-    /// Prefill is idle. A test of another prefill group on the same DP rank shows whether decode has no room for it.
-    private mutating func askForComparison(_ test: inout RouteTest) {
+    /// An idle engine may wait for its partner. The same test without it shows whether that partner has room.
+    private mutating func askForComparison(_ test: inout RouteTest, without idle: [ShardID]) {
         guard let request = test.request, !request.isCompared else { return }
-        let route = request.call.route
-        let other = siblings(of: route).first {
-            $0.generator == route.generator && tests[$0]?.results.outcome == .passed
+        let free = siblings(of: request.call.route).filter {
+            tests[$0]?.results.episode == nil && tests[$0]?.request == nil
         }
-        guard let other else { return }
-        tests[other]?.asked = request.call.kind
-        test.request?.isCompared = true
+        for other in idle.compactMap({ engine in free.first { !$0.engines.contains(engine) } }) {
+            ask(other, toRepeat: request.call)
+            test.request?.isCompared = true
+        }
     }
 
     /// Whether no request must wait in an engine.

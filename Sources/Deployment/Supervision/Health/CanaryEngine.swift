@@ -26,6 +26,8 @@ public struct CanaryEngine: Codable, Hashable, Sendable {
     /// See ``BadTime/finding`` and ``BadTime/silentNode``.
     public var finding: CanaryFinding?
     public var silentNode: NodeID?
+    /// Whether its bad time is not low. A new leader then knows that a fault may return.
+    public var hasMuchBadTime: Bool?
     /// Whether the last reading of its metrics has shown new output for users.
     public var answersUsers = false
     /// Rises while its processes tokenize, compile or write files. Nil while an agent of the group is away.
@@ -34,9 +36,6 @@ public struct CanaryEngine: Codable, Hashable, Sendable {
     public init(_ shard: ShardID) { self.shard = shard }
 
     var role: Role { shard.group.role ?? .mixed }
-
-    /// Whether its next test is urgent.
-    var isInDoubt: Bool { awaitsTest || isStopped || failsProbe || finding != nil }
 
     /// Whether its answers were verified by 2.1.0 or earlier, and no long test has passed since.
     var predatesLongTests: Bool { rightAnswers.count == TestQuestion.all.count }
@@ -107,6 +106,12 @@ struct Subject: Hashable, Sendable {
     var hasPassed: Bool { passes > 0 || engine.hasPassed == true }
     /// If no test has ever passed, the tests may be what is wrong.
     var trustsTests: Bool { engine.role == .router ? hasPassed : engine.isTestable }
+
+    /// Whether its next test is urgent.
+    var isInDoubt: Bool {
+        if engine.awaitsTest || engine.isStopped || engine.failsProbe || engine.finding != nil { return true }
+        return !isFull && progress.signs?.ranks.contains(where: \.admitsNothing) == true
+    }
 
     func processesWork(at now: Instant) -> Bool {
         guard let processesWorkedAt else { return false }

@@ -142,7 +142,7 @@ struct EngineProgress: Hashable, Sendable {
     private(set) var renewedAt: Instant?
     /// For these three, the time is that of the reading before the one that showed the work.
     private var computedAt: Instant?
-    private var rankComputedAt: [Int: Instant] = [:]
+    private(set) var rankComputedAt: [Int: Instant] = [:]
     private var outputAt: Instant?
     private var metricsReadAt: Instant?
     private var promptTokens: Int?

@@ -23,7 +23,10 @@ struct FailingRoute {
             let mayFollowEngines = tests.contains {
                 $0.resultAt <= episode.since || $0.isFailing || (episode.isRelapse && $0.past != nil)
             }
-            guard !tests.isEmpty, !mayFollowEngines, canary.areEnginesIdle(at: now) else { return nil }
+            // Users may explain a late answer, but no error.
+            let areEnginesFree =
+                episode.last.isFinal ? tests.allSatisfy { $0.outcome == .passed } : canary.areEnginesIdle(at: now)
+            guard !tests.isEmpty, !mayFollowEngines, areEnginesFree else { return nil }
         }
         return Blame(route.generator, .alone)
     }

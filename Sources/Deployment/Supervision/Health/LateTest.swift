@@ -80,10 +80,17 @@ struct LateTest {
             failure.blame = .init(sides[0].shard, .otherAnswered)
         }
         failure.isRankStalled = rank?.admitsNothing == true && generator.progress.showsAllRequests
+        if failure.isRankStalled, let rank {
+            let stalledSince = test.waitsSince.notBefore(generator.progress.rankComputedAt[rank.number])
+            failure.age = max(failure.age, now - stalledSince)
+        }
         if sides.activity == .unclear, !failure.isRankStalled,
             let holder = sides.holder(isQueuedInDecode: isQueuedInDecode)
         {
-            let work = (suspect?.own == .unclear ? suspect ?? holder : holder).subject.explanation(at: now)
+            // The processes of an engine that passes other tests may explain the wait, but no long pass does.
+            let passing = sides.first { overtaken.contains($0.shard) && $0.subject.processesWork(at: now) }
+            let explaining = [suspect, holder].compactMap { $0 }.first { $0.own == .unclear } ?? passing ?? holder
+            let work = explaining.subject.explanation(at: now)
             failure.work = work
             if work == .processesWork { failure.blame = failure.blame ?? Blame(holder.shard, .unexplained) }
         }

@@ -17,8 +17,8 @@ struct TestRequest: Hashable, Sendable {
     var call: CanaryCall
     let began: Instant
     var calledAt: Instant
-    /// Whether another route was asked to test the same DP rank.
-    var isCompared = false
+    /// Whether another route has the same test. Two routes must not ask each other for ever.
+    var isCompared: Bool
 }
 
 /// What a leader remembers about one route.
@@ -128,7 +128,7 @@ struct RouteTest: Hashable, Sendable {
     }
 
     mutating func open(_ call: CanaryCall, at now: Instant) {
-        request = TestRequest(call: call, began: now, calledAt: now)
+        request = TestRequest(call: call, began: now, calledAt: now, isCompared: asked != nil)
         guard call.readsOnly != true else { return }
         turn += 1
         quietSince = quietSince ?? now

@@ -40,7 +40,7 @@ struct TestSchedule {
 
     let route: CanaryRoute
     let test: RouteTest
-    let engines: [CanaryEngine]
+    let sides: [Subject]
     let interval: Duration
     /// Whether right answers are still missing.
     let isLearning: Bool
@@ -50,7 +50,7 @@ struct TestSchedule {
     private var isInDoubt: Bool {
         let results = test.results
         let hasFailed = (results.episode ?? results.past) != nil && results.outcome != .refused
-        return hasFailed || doUsersFail || engines.contains(where: \.isInDoubt)
+        return hasFailed || doUsersFail || sides.contains { $0.isInDoubt || $0.engine.hasMuchBadTime == true }
     }
 
     private var isUrgent: Bool {
@@ -85,8 +85,9 @@ struct TestSchedule {
     private var isLongDue: Bool {
         guard allowsLong else { return false }
         if test.longFailures.count == 1 { return true }
-        guard !engines.contains(where: \.isInDoubt) else { return false }
-        let intervals = (hasUsers || doUsersFail) && test.long.time != nil ? 1 : Self.intervalsWithoutUsers
+        guard !sides.contains(where: \.isInDoubt) else { return false }
+        var intervals = Self.intervalsWithoutUsers
+        if test.long.time != nil, hasUsers || doUsersFail { intervals = doUsersFail ? 0 : 1 }
         let ownTime = (test.long.time ?? .zero) - (test.short.time ?? .zero)
         let pause = max(interval * intervals, min(ownTime * Self.longPauseFactor, Self.longPauseLimit))
         return test.long.hasPaused(for: pause, at: now)
