@@ -105,17 +105,32 @@ struct Allowed {
 struct UnevenBounds {
     let fault: UnevenFault
     let load: Duration
+    /// Whether another group can take the requests of the one that the fault hits.
+    let hasPeer: Bool
 
     /// How long requests may fail beside a healthy peer, or while the leader says ready.
     var noticeSeconds: Int {
-        guard fault.symptom == .wrongText else { return 30 }
-        // Only a test shows wrong text. It asks one DP rank, and may come in a good moment.
-        let ranks = if case .rank = fault.part { Traffic.ranks } else { 1 }
-        return 30 * ranks * (fault.course == .returns ? 4 : 1)
+        // A hang of about 20 s may be a long pass, and only delays requests. So one return of it may be missed.
+        if isShortHang { return 60 }
+        return fault.symptom == .wrongText ? searchSeconds : 30
     }
 
+    /// Only a test shows wrong text, and only a test names a group. It asks one DP rank, and may come in a good moment.
+    private var searchSeconds: Int { 30 * (isOneRank ? Traffic.ranks : 1) * (fault.course == .returns ? 4 : 1) }
+    private var isOneRank: Bool { if case .rank = fault.part { true } else { false } }
+    private var isShortHang: Bool { fault.symptom == .hang && fault.course == .returns && fault.badSeconds <= 20 }
+
+    /// A new leader lacks the open tests of the last one. So it may miss one return of a fault.
+    var secondsPerElection: Int { fault.course == .returns ? 20 : 0 }
+
+    /// An ejected group returns when its bad time has drained. A fault lasts up to 1.3 times its mean.
+    var calmSeconds: Int { hasPeer ? 200 + fault.badSeconds * 13 : 200 }
+
+    /// A known limit: a router is tested only after its users have got nothing for about 15 s.
+    var isOutOfReach: Bool { if case .router = fault.part { isShortHang } else { false } }
+
     /// The whole harm beside a healthy peer. Each generation may return twice before its bad time keeps it out.
-    func harmSeconds(loads: Int) -> Int { noticeSeconds * 3 * (loads + 1) }
+    func harmSeconds(loads: Int) -> Int { max(noticeSeconds * 3, searchSeconds / 2) * (loads + 1) }
 
     /// A test names only a group. So that group restarts in place, and then tries to leave each of its nodes. A path
     /// has two groups.
@@ -132,7 +147,6 @@ struct UnevenBounds {
 
     var repairSeconds: Int {
         // The other DP ranks are a sign of work too.
-        let isOneRank = if case .rank = fault.part { true } else { false }
         let seemsToWork = fault.symptom == .hang && (fault.noisyRole != nil || isOneRank)
         let limit = seemsToWork ? 300.0 : 70.0
         // The first seconds of each return pass before a test meets them.

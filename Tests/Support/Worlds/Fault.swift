@@ -11,6 +11,8 @@ struct Layout: Sendable, CustomStringConvertible {
     let nodes: Int
     var memfabric = "1.3.0"
     var hasFallback = false
+    /// The numbers of groups that differ from the published profile.
+    var groups: [Role: Int] = [.router: 2]
 
     static let all = [
         Layout(shape: "mixed", nodes: 4), Layout(shape: "1P1D", nodes: 4, hasFallback: true),
@@ -34,7 +36,7 @@ struct Layout: Sendable, CustomStringConvertible {
     /// A world in which all groups serve.
     func world(load: Duration = .seconds(360)) throws -> World {
         func profile(_ shape: String) throws -> Profile {
-            try ProfileCatalog.profile(named: Self.profiles[shape] ?? shape).scaled(to: [.router: 2])
+            try ProfileCatalog.profile(named: Self.profiles[shape] ?? shape).scaled(to: groups)
         }
         var deployment = Deployment(profile: try profile(shape), modelPath: "/old", engine: .sglang)
         deployment.fallbacks = hasFallback ? [try profile("mixed")] : []

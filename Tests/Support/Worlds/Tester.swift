@@ -42,7 +42,9 @@ struct Tester {
             else { continue }
             crashed.formUnion(call.route.engines.map(\.id).filter { world.engines[$0]?.launch.crashesAtTest == true })
             let answer = world.traffic?.answer(to: call, in: world) ?? answer(to: call, in: world)
-            if answer.generator.reply == nil, call.readsOnly != true, world.now < until {
+            // A test that took no time would always be within its budget.
+            let isRunning = world.traffic?.fault.areEnginesFull == true && until - world.now == call.wait
+            if answer.generator.reply == nil || isRunning, call.readsOnly != true, world.now < until {
                 open.append((call, until))
             } else if let next = canary.answered(answer, at: now, wall: world.stamp.wall) {
                 calls.append((next, world.now + next.wait))

@@ -59,7 +59,7 @@ struct Traffic {
     private func nextSigns(of id: InstanceID, servedRanks: [Int], in world: World) -> EngineSigns {
         let isPrefill = id.group.role == .prefill
         var idle = EngineSigns.Rank()
-        idle.limit = 8
+        idle.limit = fault.areEnginesFull ? 1 : 8
         idle.prefill = .init()
         var signs =
             history.last?[id] ?? EngineSigns(Array(repeating: idle, count: isPrefill ? 1 : Self.ranks), output: 0)
@@ -123,6 +123,7 @@ struct Traffic {
             case .wrongText: answer[shard].reply = .answered("\(firstWord) such words")
             case .errors:
                 answer[shard].reply = fault.hits([shard.id], rank: rank, in: world) ? .failed("HTTP 500") : nil
+                answer[shard].isOwnError = answer[shard].reply != nil
             case .hang: break
             }
         }

@@ -29,6 +29,8 @@ struct UnevenFault {
     let noisyRole: Role?
     /// The seconds between two elections.
     let termSeconds: Int?
+    /// Whether the users take all slots, so that the tests have a budget.
+    let areEnginesFull: Bool
 
     init(in world: World, using generator: inout SeededGenerator) {
         let engines = world.state.current.filter(\.role.isEngine)
@@ -65,6 +67,8 @@ struct UnevenFault {
         }
         noisyRole = generator.chance(0.4) ? generator.pick(roles) : nil
         termSeconds = generator.pick([nil, nil, 47, 130])
+        // Wrong text of a full engine has no bound of seconds. A scenario of `outage` measures its delay.
+        areEnginesFull = generator.chance(0.4) && symptom != .wrongText
     }
 
     /// Whether a request through these instances meets the fault. `rank` is the DP rank of the last engine.

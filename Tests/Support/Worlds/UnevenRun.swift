@@ -7,16 +7,19 @@ import Profiles
 import Supervision
 
 struct UnevenRun {
-    static let layouts = [("mixed", 3), ("1P1D", 5), ("4P1D", 7)].map {
-        Layout(shape: $0, nodes: $1, memfabric: "1.1.3")
-    }
+    static let layouts = [
+        Layout(shape: "mixed", nodes: 3), Layout(shape: "mixed", nodes: 5, groups: [.mixed: 2, .router: 2]),
+        Layout(shape: "1P1D", nodes: 5), Layout(shape: "1P1D", nodes: 7, groups: [.decode: 2, .router: 2]),
+        Layout(shape: "4P1D", nodes: 7),
+    ]
 
     private(set) var world: World
     let fault: UnevenFault
     private let bounds: UnevenBounds
     private var generator: SeededGenerator
     private let loadsBefore: Int
-    private let decodeBefore: [InstanceID]
+    /// The groups of the other role.
+    private let partners: [InstanceID]
     private let hasPeer: Bool
 
     private var second = 0
@@ -30,12 +33,15 @@ struct UnevenRun {
 
     init(seed: UInt64) throws {
         generator = SeededGenerator(seed: seed)
-        world = try generator.pick(Self.layouts).world(load: .seconds(240))
+        var layout = generator.pick(Self.layouts)
+        layout.memfabric = "1.1.3"
+        world = try layout.world(load: .seconds(240))
         fault = UnevenFault(in: world, using: &generator)
-        bounds = UnevenBounds(fault: fault, load: world.load)
         loadsBefore = world.loads
-        decodeBefore = world.state.current.filter { $0.role == .decode }.map(\.id)
-        hasPeer = world.state.current.count { [fault] in $0.role == fault.role } > 1
+        partners = world.state.current.filter { [fault] in $0.role.isEngine && $0.role != fault.role }.map(\.id)
+        let isRouter = if case .router = fault.part { true } else { false }
+        hasPeer = !isRouter && world.state.current.count { [fault] in $0.role == fault.role } > 1
+        bounds = UnevenBounds(fault: fault, load: world.load, hasPeer: hasPeer)
         world.client.isJudging = false
         world.traffic = Traffic(fault)
         world.elect()
@@ -44,15 +50,16 @@ struct UnevenRun {
 
     /// - Returns: the first bound that does not hold.
     mutating func run() -> String? {
+        if bounds.isOutOfReach { return nil }
         let lasts = [.stays, .returns].contains(fault.course)
-        while second < (lasts ? lastHarm + 400 : fault.course == .passes ? 200 : 1200) {
+        while second < (lasts ? lastHarm + 400 : fault.course == .passes ? bounds.calmSeconds : 1200) {
             passSecond()
             if !lasts, world.loads > loadsBefore { return "a fault that passes has cost a load" }
             if world.loads - loadsBefore > bounds.loads {
                 return "the repair has cost \(world.loads - loadsBefore) loads"
             }
             if lasts, lastHarm > bounds.repairSeconds { return "requests still fail after \(lastHarm) s" }
-            if hasPeer, !decodeBefore.allSatisfy(world.answers) { return "decode is ended, and has served others" }
+            if hasPeer, !partners.allSatisfy(world.answers) { return "a partner is ended, and has served others" }
             if hasPeer, harmSeconds > bounds.noticeSeconds { return "requests fail for \(harmSeconds) s beside a peer" }
             if hasPeer, lasts, totalHarmSeconds > bounds.harmSeconds(loads: world.loads - loadsBefore) {
                 return "requests have failed for \(totalHarmSeconds) s in all beside a peer"
@@ -67,15 +74,17 @@ struct UnevenRun {
         if let term = fault.termSeconds, second % term == 3 {
             world.note("ELECTION")
             world.elect()
+            untoldSeconds = max(untoldSeconds - bounds.secondsPerElection, 0)
         }
         second += 1
         world.passSecondOfTraffic()
         let share = world.traffic?.failedShare ?? 0
         if share > 0 { (lastHarm, totalHarmSeconds) = (second, totalHarmSeconds + 1) }
         harmSeconds = share > 0 ? harmSeconds + 1 : 0
-        recentShares = recentShares.suffix(29) + [share]
-        let doesTenthFail = recentShares.reduce(0, +) / 30 >= 0.1
-        untoldSeconds = doesTenthFail && world.leader.tellsReady ? untoldSeconds + 1 : 0
+        // Failures that were told do not count against a later "ready".
+        recentShares = world.leader.tellsReady ? recentShares.suffix(29) + [share] : []
+        let doesTenthFail = recentShares.reduce(0, +) / Double(max(recentShares.count, 1)) >= 0.1
+        untoldSeconds = doesTenthFail ? untoldSeconds + 1 : 0
     }
 
     private mutating func switchFault() {

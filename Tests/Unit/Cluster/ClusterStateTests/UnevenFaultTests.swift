@@ -11,17 +11,10 @@ private let chosenSeeds = getenv("GLM_TEST_SEEDS").map {
 
 @Suite struct UnevenFaultTests {
     private static let seeds = (chosenSeeds?.first ?? 1)...(chosenSeeds?.last ?? 60)
-    /// A DP rank stalls for 40 s in each two minutes. Only half of each stall counts, so the repair comes too late.
-    private static let knownFailure: UInt64 = 53
 
     @Test(arguments: seeds) func `a drawn fault is told, and costs no more than its repair`(seed: UInt64) throws {
         var run = try UnevenRun(seed: seed)
-        let result = run.run()
-        guard seed != Self.knownFailure else {
-            #expect(result?.hasPrefix("requests still fail") == true, "the known failure has changed")
-            return
-        }
-        guard let complaint = result else { return }
+        guard let complaint = run.run() else { return }
         Issue.record(
             """
             \(complaint), on \(run.world.nodes.count) nodes: \(run.fault)
