@@ -14,6 +14,9 @@ import Supervision
 
 /// Sends probes, test requests and orders to routers, and reads metrics.
 final class EngineClients {
+    /// It fills a jumbo frame, as a prompt does. It is incomplete, so a server neither handles nor logs it.
+    private static let largeRequest = Array("GET / HTTP/1.1\r\nPadding: \(String(repeating: "x", count: 9000))".utf8)
+
     private let driver: NodeDriver
     private let probes: EngineProbe
     private let ports: PortCheck
@@ -91,11 +94,12 @@ final class EngineClients {
         }
     }
 
-    /// A refused connection shows that the path works.
+    /// A refused connection shows that the path works. If all servers reset it, they may only dislike the request.
     func dial(_ endpoints: [Endpoint]) {
-        endpoints.gather({ ports.dial($0, within: .seconds(2), completion: $1) }) {
+        endpoints.gather({ ports.dial($0, sending: Self.largeRequest, within: .seconds(2), completion: $1) }) {
             [driver] results in
-            let lost = zip(endpoints, results).filter { [.timedOut, .unreachable].contains($1) }
+            let failures: [StreamCloseReason?] = [.timedOut, .unreachable] + (results.contains(nil) ? [.reset] : [])
+            let lost = zip(endpoints, results).filter { failures.contains($1) }
             driver.loop.soon { driver.give(.dialled(unreachable: lost.map(\.0))) }
         }
     }

@@ -18,9 +18,12 @@ public struct PortConflict: Hashable, Sendable, CustomStringConvertible {
 
 /// Checks ports by binding them or by connecting to them.
 public final class PortCheck {
+    /// The kernel counts the time without an acknowledgement only from its first retransmission.
+    private static let kernelDelay = Duration.seconds(1)
+
     private let loop: Loop
     private let queue: FileQueue
-    private var dials: [Int: StreamConnection] = [:]
+    private var dials: [Int: (connection: StreamConnection, timer: LoopTimer?)] = [:]
     private var lastDial = 0
 
     public init(_ loop: Loop) {
@@ -38,24 +41,30 @@ public final class PortCheck {
     }
 
     /// Connects to a server and closes the connection again. The completion gets the reason of a failure, or nil, after
-    /// this call has returned.
+    /// this call has returned. The kernel of the server must acknowledge `bytes`; the server need not read them.
     public func dial(
-        _ endpoint: Endpoint, from address: String? = nil, within limit: Duration,
+        _ endpoint: Endpoint, from address: String? = nil, sending bytes: [UInt8] = [], within limit: Duration,
         completion: @escaping (StreamCloseReason?) -> Void
     ) {
         lastDial += 1
-        let finish = { [weak self, lastDial] (failure: StreamCloseReason?) in
-            guard let connection = self?.dials.removeValue(forKey: lastDial) else { return }
-            connection.close()
+        let number = lastDial
+        let finish = { [weak self] (failure: StreamCloseReason?) in
+            guard let dial = self?.dials.removeValue(forKey: number) else { return }
+            dial.connection.close()
             completion(failure)
         }
+        let send = { [weak self, loop] in
+            guard !bytes.isEmpty, let connection = self?.dials[number]?.connection else { return finish(nil) }
+            connection.limitUnacknowledged(to: limit)
+            self?.dials[number]?.timer = loop.after(limit + Self.kernelDelay) { finish(nil) }
+            if connection.write(bytes) { connection.finishWriting() }
+        }
         do throws(UVError) {
-            dials[lastDial] = try StreamConnection.connect(
-                loop, to: .tcp(endpoint), from: address, within: limit
-            ) { event in
-                if case .opened = event { finish(nil) }
-                if case .closed(let reason) = event { finish(reason) }
+            let connection = try StreamConnection.connect(loop, to: .tcp(endpoint), from: address, within: limit) {
+                if case .opened = $0 { send() }
+                if case .closed(let reason) = $0 { finish(reason == .endOfStream ? nil : reason) }
             }
+            dials[number] = (connection, nil)
         } catch {
             loop.soon { completion(.failed(error)) }
         }

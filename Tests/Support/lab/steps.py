@@ -396,6 +396,15 @@ class Steps:
             "nft", "add table ip block; add chain ip block in { type filter hook input priority 0; }; "
             f"add rule ip block in ip saddr {self.service.find(other)[0].address} meta l4proto tcp drop"))
 
+    def narrow(self, port, *verdict):
+        """Large packets from the holder of the address to this port of other nodes get a verdict of nftables."""
+        holder = self.service.holders()[0]
+        self._blocked = [node for node in self.service.nodes if node is not holder]
+        for node in self._blocked:
+            run(*node.inside(
+                "nft", "add table ip block; add chain ip block in { type filter hook input priority 0; }; add rule ip "
+                f"block in ip saddr {holder.address} tcp dport {port} meta length > 1200 {' '.join(verdict)}"))
+
     def unblock(self):
         for node in self._blocked:
             run(*node.inside("nft", "delete table ip block"))
