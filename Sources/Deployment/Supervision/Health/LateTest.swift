@@ -189,7 +189,9 @@ struct LateTest {
     /// Whether the schedulers that should have the test have no request at all.
     private func isEmpty(_ subject: Subject) -> Bool {
         guard isCurrent(subject), subject.progress.showsAllRequests else { return false }
-        guard subject.engine.role == .prefill else { return rank?.held == 0 && rank?.running == 0 }
+        if subject.engine.role == .decode { return rank?.held == 0 && rank?.running == 0 }
+        // A prompt that is being computed in chunks shows only by its cache.
+        if subject.engine.role == .mixed { return rank?.isEmpty == true }
         let ranks = answer.prefill.signs?.ranks ?? []
         return ranks.allSatisfy { $0.held == 0 && $0.sending == 0 && $0.usedTokens == 0 }
     }

@@ -33,6 +33,8 @@ struct CanaryBench {
         case awaitsPrefill
         /// It is healthy, and its caches queue for the network.
         case slowNetwork
+        /// It is healthy, and computes one long prompt in chunks.
+        case chunks
         case rejectsDrafts
         /// Its HTTP server takes connections, and answers nothing.
         case silent
@@ -199,7 +201,7 @@ struct CanaryBench {
         for side in call.route.isEntry ? engines.map(\.shard) : call.route.engines {
             switch self[side] {
             case .losesRequests, .frozen, .stopped, .silent, .stuckTransfers, .longPasses, .full,
-                .awaitsPrefill, .slowNetwork, .holdsTest:
+                .awaitsPrefill, .slowNetwork, .holdsTest, .chunks:
                 return (nil, nil)
             case .overflows: return (nil, .refused("HTTP 503"))
             case .frozenDetokenizer: return (done, nil)
@@ -240,6 +242,7 @@ struct CanaryBench {
         case .slowNetwork: (rank.sending, rank.usedTokens) = (9, 9000)
         case .longPasses(let length):
             (clock, output) = (time - max(time - since, 0) % length, since)
+        case .chunks: (rank.held, rank.usedTokens, output) = (0, 9000, since)
         case .holdsTest: rank.running = 1
         case .full, .overflows, .crowded: (rank.running, rank.queued) = (8, 30)
         case .awaitsPrefill: (rank.queued, output) = (30, since)

@@ -212,6 +212,12 @@ private let mixed = ["mixed-0", "mixed-1"]
         #expect(bench.report(of: "decode-0")?.result == .unverified)
     }
 
+    @Test func `a mixed engine that computes a prompt in chunks is saturated`() {
+        var bench = serving(["mixed-0"])
+        bench.set("mixed-0", .chunks)
+        #expect(bench.run(60).isEmpty && bench["mixed-0"] == .saturated)
+    }
+
     @Test func `a new leader finds an HTTP server that hangs`() {
         var bench = serving(pair)
         bench.set("decode-0", .silent)
