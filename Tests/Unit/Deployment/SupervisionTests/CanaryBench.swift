@@ -263,7 +263,7 @@ struct CanaryBench {
             rank.prefill = .init(
                 steps: work * tokensPerSecond / 16384, units: work * tokensPerSecond + healthChecks,
                 microseconds: micros)
-            if shard.group.role != .prefill {
+            if shard.group.role != .prefill, condition != .chunks {
                 rank.decode = .init(steps: work * stepsPerSecond, units: work * 400, microseconds: micros)
                 rank.generated = accepted
             }

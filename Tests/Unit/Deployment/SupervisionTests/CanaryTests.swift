@@ -264,7 +264,9 @@ private let mixed = ["mixed-0", "mixed-1"]
         var bench = serving(pair)
         bench.engines[1].answersUsers = true
         bench.set("decode-0", fault)
-        bench.run(50)
+        // Short and long tests each rotate over the four ranks, so the faulty one may come last.
+        #expect((1...90).contains { _ in !bench.run(1).isEmpty })
+        bench.run(5)
         for _ in 1...8 {
             #expect(bench.failing["decode-0"]?.isPartial == true)
             bench.forget()
