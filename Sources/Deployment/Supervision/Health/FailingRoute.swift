@@ -13,9 +13,8 @@ struct FailingRoute {
     /// Nil while other routes may still show which side is to blame.
     var blame: Blame? {
         if episode.last.isDirect { return episode.last.blame }
-        if let returned = canary.sides(of: route).first(where: { $0.engine.silentNode != nil }) {
-            return Blame(returned.engine.shard, .alone)
-        }
+        let returned = canary.sides(of: route).filter { $0.engine.silentNode != nil }
+        if returned.count == 1 { return Blame(returned[0].engine.shard, .alone) }
         if let prefill = route.prefill { return blameInPair(prefill: prefill) }
         if route.isEntry {
             // A router also fails when its engines do, so they must have passed since.
