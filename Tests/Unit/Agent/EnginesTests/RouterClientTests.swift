@@ -51,6 +51,27 @@ extension EnginesTests {
             #expect(seen == ["/v1/loads Bearer key", "/generate Bearer key"])
         }
 
+        @Test(arguments: [
+            ("Decode handshake failed for a request", false), ("Decode transfer failed for a request", false),
+            ("The sampler has run out of memory", true),
+        ])
+        func `an error is that of the engine unless it speaks of the transfer`(text: String, isOwn: Bool) throws {
+            let loop = try Loop()
+            let server = try HTTPServer(loop, listen: .tcp(Endpoint(host: "127.0.0.1", port: 0))) {
+                $1.respond(HTTPResponse(.internalServerError, body: Array(text.utf8)))
+            }
+            defer { server.close() }
+            let shard = ShardID(group: GroupName("decode-0"), generation: Generation(1), rank: .master)
+            var addresses = CanaryClient.Addresses()
+            addresses.http[shard] = server.boundEndpoint
+            let client = CanaryClient(loop, try HTTPClient(loop))
+            let call = CanaryCall(CanaryRoute(shard), request: 1, question: 0, slot: 0, rank: nil, wait: .seconds(30))
+            var answer: CanaryAnswer?
+            client.send(call, to: addresses) { answer = $0 }
+            #expect(loop.run(within: timeout) { answer != nil })
+            #expect(answer?.generator.isOwnError == isOwn)
+        }
+
         @Test func `a prefill worker is added with its bootstrap port`() throws {
             let worker = RouterWorker(url: "http://a:8000", role: .prefill, bootstrapPort: 8998)
             let request = RouterClient.request(.add(worker), to: router)
