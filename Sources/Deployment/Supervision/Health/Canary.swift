@@ -212,7 +212,9 @@ public struct Canary: Hashable, Sendable {
             guard shown.reply == nil, let ranks = shown.signs?.ranks, !ranks.isEmpty else {
                 return false
             }
-            return side.progress.showsAllRequests && ranks.allSatisfy { $0.held == 0 && $0.sending == 0 }
+            // A prompt that is being computed in chunks shows only by its cache.
+            let hasPrompt = side.engine.role != .decode && ranks.contains { $0.running == 0 && !$0.isEmpty }
+            return side.progress.showsAllRequests && !hasPrompt && ranks.allSatisfy { $0.held == 0 && $0.sending == 0 }
         }
         return isLost || test.isAnswerOverdue ? Self.lostAge : Self.longestAge
     }
