@@ -109,11 +109,7 @@ struct UnevenBounds {
     let hasPeer: Bool
 
     /// How long requests may fail beside a healthy peer, or while the leader says ready.
-    var noticeSeconds: Int {
-        // A hang of about 20 s may be a long pass, and only delays requests. So one return of it may be missed.
-        if isShortHang { return 60 }
-        return fault.symptom == .wrongText ? searchSeconds : 30
-    }
+    var noticeSeconds: Int { fault.symptom == .wrongText ? searchSeconds : 30 }
 
     /// Only a test shows wrong text, and only a test names a group. It asks one DP rank, and may come in a good moment.
     private var searchSeconds: Int { 30 * (isOneRank ? Traffic.ranks : 1) * (fault.course == .returns ? 4 : 1) }
@@ -126,7 +122,8 @@ struct UnevenBounds {
     /// An ejected group returns when its bad time has drained. A fault lasts up to 1.3 times its mean.
     var calmSeconds: Int { hasPeer ? 200 + fault.badSeconds * 13 : 200 }
 
-    /// A known limit: a router is tested only after its users have got nothing for about 15 s.
+    /// A known limit: a router is tested only after its users have got nothing for about 15 s. Then only
+    /// the bound of the loads holds.
     var isOutOfReach: Bool { if case .router = fault.part { isShortHang } else { false } }
 
     /// The whole harm beside a healthy peer. Each generation may return twice before its bad time keeps it out.

@@ -101,7 +101,7 @@ struct Tester {
         let work = EngineSigns.Work(
             steps: steps, units: steps, microseconds: steps * (world.has(.slow, id) ? 300_000 : 30_000))
         var rank = EngineSigns.Rank()
-        rank.timestamp = steps
+        rank.timestamp = steps * 1000
         rank.held = 1
         rank.limit = 8
         rank.prefill = work

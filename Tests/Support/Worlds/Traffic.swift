@@ -60,7 +60,8 @@ struct Traffic {
         let isPrefill = id.group.role == .prefill
         var idle = EngineSigns.Rank()
         idle.limit = fault.areEnginesFull ? 1 : 8
-        idle.prefill = .init()
+        // The warmup and the first tests have made passes.
+        idle.prefill = .init(steps: 1, units: 4000, microseconds: 300_000)
         var signs =
             history.last?[id] ?? EngineSigns(Array(repeating: idle, count: isPrefill ? 1 : Self.ranks), output: 0)
         let hung = (0..<Self.ranks).filter { symptom(on: [id], rank: $0, in: world) == .hang }
@@ -70,7 +71,7 @@ struct Traffic {
             var rank = signs.ranks[number]
             let works = isPrefill ? !servedRanks.isEmpty : servedRanks.contains(number)
             rank.number = number
-            rank.timestamp = Int(world.now.inSeconds)
+            rank.timestamp = Int(world.now.inSeconds) * 1000
             rank.running = works && !isPrefill ? 1 : 0
             rank.queued = hung.contains(number) ? 3 : 0
             rank.held = rank.queued

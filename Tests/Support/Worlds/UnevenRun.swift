@@ -50,7 +50,6 @@ struct UnevenRun {
 
     /// - Returns: the first bound that does not hold.
     mutating func run() -> String? {
-        if bounds.isOutOfReach { return nil }
         let lasts = [.stays, .returns].contains(fault.course)
         while second < (lasts ? lastHarm + 400 : fault.course == .passes ? bounds.calmSeconds : 1200) {
             passSecond()
@@ -58,6 +57,8 @@ struct UnevenRun {
             if world.loads - loadsBefore > bounds.loads {
                 return "the repair has cost \(world.loads - loadsBefore) loads"
             }
+            if bounds.isOutOfReach, second > bounds.repairSeconds { break }
+            if bounds.isOutOfReach { continue }
             if lasts, lastHarm > bounds.repairSeconds { return "requests still fail after \(lastHarm) s" }
             if hasPeer, !partners.allSatisfy(world.answers) { return "a partner is ended, and has served others" }
             if hasPeer, harmSeconds > bounds.noticeSeconds { return "requests fail for \(harmSeconds) s beside a peer" }

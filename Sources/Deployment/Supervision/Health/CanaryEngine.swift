@@ -141,7 +141,7 @@ struct Subject: Hashable, Sendable {
             $0.admitsNothing && !progress.hasComputed(since: horizon, rank: $0.number)
         }
         if progress.losesOutput || progress.losesTransfers || isFrozen { return false }
-        if progress.isInUsualPass { return true }
+        if progress.isInPass { return progress.isInUsualPass }
         return hasStalledRank == false && (progress.hasOutput(since: horizon) || progress.hasComputed(since: horizon))
     }
 

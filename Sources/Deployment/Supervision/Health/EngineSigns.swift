@@ -27,7 +27,7 @@ public struct EngineSigns: Codable, Hashable, Sendable {
     /// The snapshot of one DP rank.
     public struct Rank: Codable, Hashable, Sendable {
         public var number = 0
-        /// When the scheduler wrote it, in milliseconds by the clock of its node. Only a change has a meaning.
+        /// When the scheduler wrote it, in milliseconds by the clock of its node. Only differences have a meaning.
         public var timestamp: Int?
         public var running = 0
         /// The most requests that can run.
@@ -137,7 +137,9 @@ struct EngineProgress: Hashable, Sendable {
     private(set) var signs: EngineSigns?
     private(set) var readAt: Instant?
     /// Since when no scheduler has renewed its snapshot.
-    private(set) var stillSince: Instant?
+    private var stillSince: Instant?
+    /// The age of the snapshots, if two readings have shown the same ones.
+    private(set) var stillFor = Duration.zero
     /// When a reading last had a newer snapshot than the one before. The first reading cannot show that.
     private(set) var renewedAt: Instant?
     /// For these three, the time is that of the reading before the one that showed the work.
@@ -174,7 +176,8 @@ struct EngineProgress: Hashable, Sendable {
             rankComputedAt[rank.number] = readAt
             computedAt = readAt
         }
-        if !isSame { stillSince = time }
+        if !isSame { stillSince = min(latestRenewal(from: old, to: new) ?? time, time) }
+        stillFor = isSame ? time - (stillSince ?? time) : .zero
         if !isSame, !old.ranks.isEmpty { renewedAt = time }
         // With metrics, `readMetrics` sees the end of a transfer. Without them, only a shorter queue shows it.
         let hasEndedTransfer = output == nil && new.sending < old.sending
@@ -183,6 +186,14 @@ struct EngineProgress: Hashable, Sendable {
         for rank in new.ranks { readAcceptance(of: rank) }
         signs = new
         readAt = time
+    }
+
+    /// The old snapshots existed at the last reading, and their timestamps say how much later the new ones came. So a
+    /// stall counts from its start, and not from the test that meets it. Nil if a clock has stepped.
+    private func latestRenewal(from old: EngineSigns, to new: EngineSigns) -> Instant? {
+        let gaps = zip(old.ranks, new.ranks).map { Duration.milliseconds(($1.timestamp ?? 0) &- ($0.timestamp ?? 0)) }
+        guard let readAt, let gap = gaps.max(), gap > .zero, gap < Self.longestPass else { return nil }
+        return readAt + gap
     }
 
     private mutating func readPaces(from old: EngineSigns, to new: EngineSigns, at time: Instant) {
@@ -249,8 +260,6 @@ struct EngineProgress: Hashable, Sendable {
     /// Whether the readings cannot tell a long pass from a hang.
     var isBlind: Bool { signs?.hasCounters != true }
 
-    var stillFor: Duration { (readAt ?? .zero) - (stillSince ?? .zero) }
-
     /// How long the snapshots may stand still: a margin, and `passTolerance` times the longest work between two.
     func stillLimit(chunkTokens: Int) -> Duration {
         guard let signs, !isBlind else { return Self.longestPass }
@@ -305,7 +314,8 @@ struct EngineProgress: Hashable, Sendable {
 
     /// Whether it is in a pass such as it has made before. Until it has made a large one, it must show a request.
     var isInUsualPass: Bool {
-        guard isInPass, role != .decode else { return isInPass }
+        guard isInPass else { return false }
+        if role == .decode { return stillFor <= stillLimit(chunkTokens: 0) - .seconds(Self.decodeMargin) }
         guard let longest = largePasses.map(\.seconds).max() else { return signs?.ranks.allSatisfy(\.isEmpty) == false }
         return stillFor.inSeconds <= longest * Self.passTolerance
     }

@@ -79,9 +79,11 @@ struct LateTest {
         } else if hasPartnerReplied {
             failure.blame = .init(sides[0].shard, .otherAnswered)
         }
+        failure.isDecodeStill = prefill != nil && generator.progress.isInPass && !generator.progress.isInUsualPass
         failure.isRankStalled = rank?.admitsNothing == true && generator.progress.showsAllRequests
         if failure.isRankStalled, let rank {
-            let stalledSince = test.waitsSince.notBefore(generator.progress.rankComputedAt[rank.number])
+            // Earlier requests of the episode may have failed because of prefill.
+            let stalledSince = (test.request?.began ?? now).notBefore(generator.progress.rankComputedAt[rank.number])
             failure.age = max(failure.age, now - stalledSince)
         }
         if sides.activity == .unclear, !failure.isRankStalled,

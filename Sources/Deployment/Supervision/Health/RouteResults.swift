@@ -26,6 +26,8 @@ struct TestFailure: Hashable, Sendable {
     /// The side that works for its users.
     var working: ShardID?
     var isRankStalled = false
+    /// Whether decode has running requests, and makes no step.
+    var isDecodeStill = false
 
     /// Whether an engine shows its own fault, whatever the other routes do.
     var isDirect: Bool { blame?.evidence.isDirect == true }
@@ -54,9 +56,10 @@ struct Episode: Hashable, Sendable {
     /// Whether other tests of the route pass.
     var isPartial = false
 
-    /// One failure may be chance. A rank that stalls beside working ones was examined twice before its test failed.
+    /// One failure may be chance. An engine or a rank that stalls was examined twice before its test failed.
     var isConfirmed: Bool {
-        isRepeated || last.isDirect || (isRelapse && !last.mayBeHealthy) || (last.isRankStalled && !last.isProof)
+        if last.isDecodeStill || (last.isRankStalled && !last.isProof) { return true }
+        return isRepeated || last.isDirect || (isRelapse && !last.mayBeHealthy)
     }
 }
 

@@ -40,7 +40,7 @@ import Testing
 
         private func answer(to call: CanaryCall) -> CanaryAnswer {
             var rank = EngineSigns.Rank()
-            rank.timestamp = Int((frozenAt ?? elapsed).inSeconds)
+            rank.timestamp = Int((frozenAt ?? elapsed).inSeconds) * 1000
             rank.prefill = .init(steps: 1, units: 12, microseconds: 500_000)
             var answer = CanaryAnswer(to: call)
             answer.generator.signs = EngineSigns([rank])
