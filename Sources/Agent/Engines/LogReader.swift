@@ -1,9 +1,10 @@
 // Reads the logs of shards from their files. This works without the shim, also after it has ended.
 
 public import Base
+import Diagnosis
 public import EventLoop
 
-/// The log of one shard.
+/// The log of one shard, without its colour codes.
 public struct LogReader: Sendable {
     /// The size limit of an answer in bytes. It fits into a frame even if every byte is invalid and becomes three.
     static let tailLimitBytes = 1 << 20
@@ -39,7 +40,7 @@ public struct LogReader: Sendable {
         if text.last == UInt8(ascii: "\n") { text.removeLast() }
         guard !text.isEmpty else { return [] }
         return text.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-            .suffix(wanted).map { String(decoding: $0, as: UTF8.self) }
+            .suffix(wanted).map { String(decoding: LogLine.withoutColours(Array($0)), as: UTF8.self) }
     }
 
     /// A piece of the log for another node: the last lines, or the text from an offset on.
@@ -66,7 +67,7 @@ public struct LogReader: Sendable {
         }
         let count = min(length - start, Self.tailLimitBytes - text.count)
         text += try current.read(at: start, count: count)
-        return (String(decoding: text, as: UTF8.self), UInt64(start + count))
+        return (String(decoding: LogLine.withoutColours(text), as: UTF8.self), UInt64(start + count))
     }
 }
 

@@ -17,7 +17,7 @@ public struct LogLine: Hashable, Sendable {
     /// Removes what hides the indentation or the prefix of a line: colours, an unfinished progress bar,
     /// `(Worker pid=7) `, `ERROR 05-06 07:08:09 [core.py:1] ` and `[rank3]: `.
     public init(_ whole: [UInt8]) {
-        var cursor = Cursor(whole.contains(0x1b) ? Self.withoutColours(whole) : whole)
+        var cursor = Cursor(Self.withoutColours(whole))
         func skip(_ isMargin: (inout Cursor) -> Bool) -> ArraySlice<UInt8>? {
             var behind = cursor
             guard isMargin(&behind) else { return nil }
@@ -43,9 +43,12 @@ public struct LogLine: Hashable, Sendable {
         prefix = LogPrefix(text)
     }
 
-    private static func withoutColours(_ text: [UInt8]) -> [UInt8] {
+    /// The text without the codes for a terminal. A code ends with a letter, or with its line.
+    public static func withoutColours(_ text: [UInt8]) -> [UInt8] {
+        guard text.contains(0x1b) else { return text }
         var isCode = false
         return text.filter { byte in
+            if byte == UInt8(ascii: "\n") { isCode = false }
             defer { isCode = byte == 0x1b || isCode && !byte.isLetter }
             return !isCode && byte != 0x1b
         }
