@@ -96,16 +96,27 @@ struct SecretFilter {
         guard !secrets.isEmpty else { return piece }
         var rest = (held + piece)[...]
         var passed: [UInt8] = []
-        while let byte = rest.first, !secrets.contains(where: { $0.starts(with: rest) && $0.count > rest.count }) {
+        while !rest.isEmpty, !secrets.contains(where: { $0.starts(with: rest) && $0.count > rest.count }) {
             if let secret = secrets.first(where: { rest.starts(with: $0) }) {
                 passed += hiddenSecret.utf8
                 rest.removeFirst(secret.count)
             } else {
-                passed.append(byte)
-                rest.removeFirst()
+                let count = 1 + harmlessCount(of: rest.dropFirst())
+                passed += rest.prefix(count)
+                rest.removeFirst(count)
             }
         }
         held = Array(rest)
         return passed
+    }
+
+    /// The bytes before the next one with which a secret begins. An engine waits while this filter runs.
+    private func harmlessCount(of text: ArraySlice<UInt8>) -> Int {
+        text.withUnsafeBytes { bytes in
+            guard let start = bytes.baseAddress else { return 0 }
+            return secrets.compactMap(\.first).reduce(bytes.count) { count, first in
+                memchr(start, Int32(first), count).map { UnsafeRawPointer($0) - start } ?? count
+            }
+        }
     }
 }
