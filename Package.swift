@@ -144,7 +144,7 @@ let agent = join(
     module("HTTP", in: "Agent", ["Base", "EventLoop", "CMicrohttpd", "CCurl"]),
     module("Transport", in: "Agent", ["Base", "CBOR", "EventLoop", "COpenSSL", "ClusterState"]),
     module(
-        "Storage", in: "Agent", ["Base", "CBOR", "EventLoop", "Consensus", "WireProtocol"],
+        "Storage", in: "Agent", ["Base", "CBOR", "CSystem", "EventLoop", "Consensus", "WireProtocol"],
         tests: ["StorageTestHelper"]),
     module("Host", in: "Agent", ["Base", "EventLoop", "CSystem", "Ascend"], tests: ["PretendNode"], embedsFiles: true),
     module(

@@ -1,10 +1,16 @@
 // Checks of a state directory before its store is used, and the creation of its files.
 
 public import Base
+import CSystem
 import Consensus
 import EventLoop
+import Glibc
 
 extension DurableStore {
+    /// The space that the log owns behind its end. No other program can take it.
+    private static let reserveBytes = 8 << 20
+    private static let reserveStepBytes = 128 << 10
+
     /// The suffix of a directory that was set aside. The time in seconds since 1970 follows it.
     public static let asideMark = ".set-aside-"
 
@@ -53,8 +59,17 @@ extension DurableStore {
     }
 
     static func writeLog(_ path: String, holding state: DurableState) throws(UVError) -> OpenFile {
-        try Files.replace(path, with: WriteAheadLog.file(holding: state), permissions: 0o600)
-        return try OpenFile(path, .append)
+        // On a full disk, the new file needs the reserve of the old one. Its write tells if that was not freed.
+        var old = stat()
+        if stat(path, &old) == 0 { _ = truncate(path, old.st_size) }
+        let bytes = WriteAheadLog.file(holding: state)
+        try Files.replace(path, with: bytes, permissions: 0o600)
+        let log = try OpenFile(path, .append)
+        // The log takes what it gets. A disk may have less, and some file systems reserve nothing.
+        for offset in stride(from: bytes.count, to: bytes.count + reserveBytes, by: reserveStepBytes) {
+            guard csystem_reserve(log.descriptor, offset, reserveStepBytes) == 0 else { break }
+        }
+        return log
     }
 
     static func write(_ identity: StateIdentity, to directory: String) throws {

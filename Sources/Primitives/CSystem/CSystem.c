@@ -99,6 +99,10 @@ int csystem_pipe(int ends[2]) {
     return pipe2(ends, O_CLOEXEC);
 }
 
+int csystem_reserve(int descriptor, long offset, long count) {
+    return fallocate(descriptor, FALLOC_FL_KEEP_SIZE, offset, count);
+}
+
 static volatile sig_atomic_t latest_code;
 
 static void exit_now(int signal_number) {
