@@ -110,6 +110,14 @@ groups:
           summary: npu-smi reports an unhealthy die on {{ $labels.node }} of cluster {{ $labels.cluster }}.
           description: Run `glm-agent doctor`. It names the die and the remedy.
 
+      - alert: GlmHostTrouble
+        expr: max by (cluster, node, kind) (glm_agent_host_trouble) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The next launch on {{ $labels.node }} of cluster {{ $labels.cluster }} may fail ({{ $labels.kind }}).
+          description: Run `glm-agent why`. It names the disk, the mount or the address, and the remedy.
+
       - alert: GlmSlow
         expr: >-
           max by (cluster)

@@ -14,6 +14,21 @@ struct AddressReport: Hashable {
 }
 
 extension NodePart {
+    /// The address that must answer. Nil without routers, and while the routers change to another address.
+    var floatingAddress: Endpoint? {
+        guard let address = state.deployment?.endpoint?.address else { return nil }
+        let routers = state.running.filter { $0.role == .router }
+        let isChanging = routers.contains {
+            (state.deployment(ofRevision: $0.revision) ?? state.deployment)?.endpoint?.address != address
+        }
+        return routers.isEmpty || isChanging ? nil : address
+    }
+
+    var readyRouters: [Instance] { state.current.filter { $0.role == .router && summary(of: $0)?.condition == .ready } }
+
+    /// What the tests of other nodes say about the address. Nothing speaks against a service without one.
+    var addressAnswers: Answer { leaderView.address?.answers ?? .yes }
+
     /// In the plan's order. Routers without a current report are left out.
     var addressReports: [AddressReport] {
         (state.plan?.wanted ?? []).filter { $0.role == .router }.compactMap { router in

@@ -1,4 +1,4 @@
-// The configuration of a node. It is fixed when the node starts.
+// The configuration of a node. Only its interface may change while the node runs.
 
 public import Base
 public import ClusterState
@@ -13,7 +13,7 @@ public struct NodeConfiguration: Sendable {
     public let version: String
     public let local: NodeID
     /// The network interface with this node's address. HCCL and gloo use it.
-    public let interface: String
+    public internal(set) var interface: String
     /// All nodes in this node's configuration file, in the operator's order, including this one. They are the nodes of
     /// the cluster until the log contains a roster.
     public let nodes: [ConfiguredNode]

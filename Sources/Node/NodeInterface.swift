@@ -35,6 +35,10 @@ public enum NodeInput: Sendable {
     case canaryAnswered(CanaryAnswer)
     /// The result of `dial`: the ports to which no connection could be made.
     case dialled(unreachable: [Endpoint])
+    /// The result of `testAddresses`.
+    case addressesTested(errors: [Endpoint: String])
+    /// The address of this node is on another interface now.
+    case interfaceChanged(String)
     /// The answer of this node's router process to `callRouter`.
     case routerAnswered(ShardID, RouterAnswer)
     /// The inventory of this node. Every member gets the digest, and the leader gets the document.
@@ -53,6 +57,8 @@ public enum NodeInput: Sendable {
     case prepared(ShardID, PreparationResult)
     /// How a shard from an earlier run of this agent was launched. This input comes before any other about that shard.
     case inherited(ShardID, by: ClusterNumber?)
+    /// The agent must end because of this error. `leave` follows.
+    case fails(String)
     /// The agent stops. Its shards keep running.
     case leave
 }
@@ -124,6 +130,10 @@ public enum NodeAction: Sendable {
     case recordHealth(HealthRecord)
     /// Try to connect to these ports. `dialled` returns the result.
     case dial([Endpoint])
+    /// Ask for a router at these addresses, as a client does. `addressesTested` returns the result.
+    case testAddresses([Endpoint])
+    /// Have the router of this node ask for the floating address. It is repeated as long as the leader wants that.
+    case takeAddress
     case callRouter(ShardID, Endpoint, RouterCall)
     /// Read all new log lines of this shard now, including CANN's own logs, and save its stacks. `logFound` returns the
     /// findings.

@@ -49,6 +49,9 @@ extension NodeMachine {
         return worker.deployment?.endpoint?.address
     }
 
+    /// The directory of the agreed weights. Nil if this node's file does not allow their deployment.
+    public var allowedModelPath: String? { worker.deployment?.modelPath }
+
     /// Whether other nodes reported that this node was removed from the cluster.
     public var isRemoved: Bool { directory.nodes.isRemoved }
 

@@ -19,7 +19,7 @@ public struct NodeMachine: Sendable {
     private static let logLinesLimit = 10_000
     private static let requesterNameLimit = 100
 
-    public let configuration: NodeConfiguration
+    public private(set) var configuration: NodeConfiguration
     public private(set) var consensus: Raft
     private(set) var agreed: AppliedLog
     private(set) var directory: Directory
@@ -193,6 +193,8 @@ public struct NodeMachine: Sendable {
         case .agentGone(let node): return .membership(.agentGone(node))
         case .streamLost(let node): return .membership(.streamLost(node))
         case .inventoried(let digest, _): return .membership(.describe(digest.metadata))
+        case .interfaceChanged(let name): configuration.interface = name
+        case .fails(let error): for node in directory.otherNames { send(.ends(error: error), to: node) }
         case .leave: return .membership(.leave)
         case .persisted(let token):
             agreed.persisted(token)
@@ -208,7 +210,7 @@ public struct NodeMachine: Sendable {
             actions.append(requests.found(answer, for: recipient))
         case .canaryAnswered(let answer): if !leadership.isLeading { sendToLeader(.tested(answer)) }
         case .shard, .logFound, .prepared, .routerAnswered, .inherited, .noted,
-            .measured, .loadsChanged, .masterProbed, .dialled:
+            .measured, .loadsChanged, .masterProbed, .dialled, .addressesTested:
             break
         }
         return .other(forDirectory: nil)
@@ -267,6 +269,7 @@ public struct NodeMachine: Sendable {
             perform(repair.receive(piece, own: agreed.digest, limitBytes: limit), with: sender)
         case .test(let call): if sender == consensus.leader { actions.append(.callCanary(call)) }
         case .tested(let answer): leadership.controller?.tested(answer, by: sender)
+        case .ends(let error): return .other(forDirectory: .ends(sender, error: error))
         case .revoke(let node): return .other(forDirectory: .revoke(node, by: sender))
         case .request(let id, _, _) where !directory.nodes.contacts.isMember(sender):
             answer(.peer(sender, id), .refused(.state(.notMember(sender))))

@@ -13,14 +13,19 @@ struct ServiceJudge: NodePart {
 
     private var roles: [(role: Role, groups: [(name: GroupName, serves: Answer)])] = []
 
-    init(_ view: NodeView, serves: (GroupName) -> Answer) {
+    /// `address` says whether clients reach the routers.
+    init(_ view: NodeView, address: Answer, serves: (GroupName) -> Answer) {
         self.view = view
         let wanted = view.agreed.state.servingLayout.filter { $0.role != .store }
         // No client reaches a router while nobody holds the floating address.
         let unreached = isAddressUnheld ? addressReports.map(\.router) : []
         roles = wanted.map(\.role).uniqued.map { role in
             let names = wanted.filter { $0.role == role }.map(\.name)
-            return (role, names.map { ($0, unreached.contains($0) ? .no : serves($0)) })
+            let groups = names.map { name in
+                let own = unreached.contains(name) ? .no : serves(name)
+                return (name, role == .router && own != .no && address != .yes ? address : own)
+            }
+            return (role, groups)
         }
     }
 

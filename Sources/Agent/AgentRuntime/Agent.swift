@@ -31,6 +31,7 @@ public final class Agent {
     private let notes: AgentNotes
     private let store: DurableStore
     private let disk: DiskMonitor
+    private let hostWatch: HostWatch
     private let peers: PeerNetwork
     private let control: ControlListeners
     private let preparer: LaunchPreparer
@@ -74,6 +75,7 @@ public final class Agent {
         let (driver, directory) = (driver, configuration.stateDirectory)
         notes = AgentNotes(of: own.node) { driver.give(.noted($0)) }
         disk = DiskMonitor(loop, of: own.node, stateDirectory: directory, store: store, notes: notes)
+        hostWatch = HostWatch(driver, configuration, own: own, notes: notes)
         control = ControlListeners(loop, configuration, notes: notes)
         shards = ShardRunner(driver, configuration, notes: notes)
         loads = LoadKeeper(driver, configuration)
@@ -91,8 +93,8 @@ public final class Agent {
             files: FileQueue(loop))
         let preflights = Preflights(software, examiner)
         questions = QuestionHandler(
-            own: own, interface: interface, stateDirectory: directory, examiner: examiner,
-            software: software, preflights: preflights, tuner: tuner, firewall: firewall,
+            own: own, interface: { driver.machine.configuration.interface }, stateDirectory: directory,
+            examiner: examiner, software: software, preflights: preflights, tuner: tuner, firewall: firewall,
             faults: FaultInjector(loop, on: own.node, shards: shards), notes: notes)
         inventory = InventoryPublisher(
             driver, examiner, preflights, notes: notes, stateDirectory: configuration.stateDirectory
@@ -163,6 +165,8 @@ public final class Agent {
 
     private func fail(_ error: AgentError) {
         log(.error, error.description)
+        // The name of a duplicate belongs to the agent that continues.
+        if error.kind != .duplicate { driver.give(.fails(error.description)) }
         stop { [onFailure] in onFailure?(error) }
     }
 
@@ -193,7 +197,10 @@ public final class Agent {
                         + "Its engines continue to run",
                     kind: .mustReset))
         case .prepare(let shard, let request):
-            preparer.prepare(shard, request) { [driver] in driver.give(.prepared(shard, $0)) }
+            preparer.prepare(shard, request) { [driver, hostWatch] in
+                hostWatch.readInterface()
+                driver.give(.prepared(shard, $0))
+            }
         case .launch(let shard, let spec, let engine):
             shards.launch(
                 shard, preparer.withKey(spec), engine, base: preparer.handOver(spec, engine),
@@ -208,6 +215,8 @@ public final class Agent {
             engines.send(call, routerKey: shards.apiKey(of: call.route.generator))
         case .recordHealth(let record): engines.write(record)
         case .dial(let endpoints): engines.dial(endpoints)
+        case .testAddresses(let endpoints): engines.testAddresses(endpoints)
+        case .takeAddress: shards.takeAddress()
         case .callRouter(let shard, let http, let call):
             engines.send(call, to: shard, at: http, apiKey: shards.apiKey(of: shard))
         case .readLogsNow(let shard): shards.examine(shard)
@@ -247,14 +256,12 @@ public final class Agent {
     /// The work that follows the steps of the machine, so it needs no timer of its own.
     private func afterSteps() {
         notifier?.hasLeader = driver.machine.consensus.leader != nil
-        // The host settings of an adopted engine are in the plan.
-        if shards.needsTuning, state.plan != nil {
-            shards.needsTuning = false
-            questions.tuner.tune {}
-        }
         guard driver.loop.now >= fileCheckDue else { return }
         fileCheckDue = driver.loop.now + Self.fileCheckInterval
         disk.check { [weak self] in self?.fail($0) }
+        hostWatch.update()
+        peers.transport?.hasOwnAddress = hostWatch.hasOwnAddress
+        if state.running.contains(where: { $0.has(own.node) }) { questions.tuner.renew(at: driver.loop.now) }
         control.restoreSocket(for: self)
         firewall.update()
         loads.update()
@@ -270,6 +277,7 @@ extension Agent: ControlSource {
         facts.duplicates = peers.transport?.duplicates ?? []
         facts.rejectingSecret = peers.transport?.refusing ?? []
         facts.distrust = distrust
+        facts.otherAddresses = peers.transport?.otherAddresses ?? [:]
         return driver.machine.status(
             at: driver.loop.now, wall: driver.loop.wallTime, agent: facts, withEngineText: role.seesEngineText)
     }

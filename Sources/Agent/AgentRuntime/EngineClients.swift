@@ -14,8 +14,8 @@ import Supervision
 
 /// Sends probes, test requests and orders to routers, and reads metrics.
 final class EngineClients {
-    /// It fills a jumbo frame, as a prompt does. It is incomplete, so a server neither handles nor logs it.
-    private static let largeRequest = Array("GET / HTTP/1.1\r\nPadding: \(String(repeating: "x", count: 9000))".utf8)
+    /// It is incomplete, so a server neither handles nor logs it.
+    private static let largeRequest = Array("GET / HTTP/1.1\r\nPadding: \(EngineProbe.padding)".utf8)
 
     private let driver: NodeDriver
     private let probes: EngineProbe
@@ -101,6 +101,14 @@ final class EngineClients {
             let failures: [StreamCloseReason?] = [.timedOut, .unreachable] + (results.contains(nil) ? [.reset] : [])
             let lost = zip(endpoints, results).filter { failures.contains($1) }
             driver.loop.soon { driver.give(.dialled(unreachable: lost.map(\.0))) }
+        }
+    }
+
+    func testAddresses(_ endpoints: [Endpoint]) {
+        endpoints.gather({ probes.reachRouter(at: $0, completion: $1) }) { [driver] results in
+            var errors: [Endpoint: String] = [:]
+            for (endpoint, error) in zip(endpoints, results) { errors[endpoint] = error }
+            driver.give(.addressesTested(errors: errors))
         }
     }
 

@@ -39,8 +39,6 @@ final class ShardRunner {
     private var abandonedTimer: LoopTimer?
     /// The next observation of each shard that loads.
     private var workTimers: [ShardID: LoopTimer] = [:]
-    /// Whether an engine was adopted, and the host settings were not checked since.
-    var needsTuning = false
 
     init(_ driver: NodeDriver, _ configuration: AgentConfiguration, notes: AgentNotes) {
         self.driver = driver
@@ -85,6 +83,8 @@ final class ShardRunner {
 
     func stop(_ shard: ShardID, grace: Duration) { host?.stop(shard, grace: grace) }
 
+    func takeAddress() { host?.takeAddress() }
+
     /// Reads the logs of a shard that may hang, and saves its stacks.
     func examine(_ shard: ShardID) {
         logs.watch.readNow(shard)
@@ -119,7 +119,6 @@ final class ShardRunner {
                     "it is unknown whether \(shard) still runs, because its processes or files cannot be read. "
                         + "Until this is known, it counts as running")
             }
-            needsTuning = true
             let process = processID.flatMap(ProcessIdentity.init(of:))
             runs(shard, processID, .adopted(processID: processID, age: process?.age))
         case .lingers(let processIDs):

@@ -5,6 +5,7 @@
 import Ascend
 import Base
 import ClusterState
+import Doctor
 import Membership
 import Node
 import Supervision
@@ -99,6 +100,12 @@ struct Metrics {
                             ("cordoned", "\(member.cordon != nil)"),
                         ], 1)
                 }
+            }
+        }
+        family("host_trouble", "gauge", "A trouble of this host that may stop the next launch.") {
+            let own = status.notes.filter { $0.nodes.contains(status.node) }.map(\.trouble)
+            return AgentProblem.Kind.allCases.map(\.rawValue).map {
+                Sample("", [("kind", $0)], own.contains($0) ? 1 : 0)
             }
         }
         let own = status.members.first { $0.node == status.node }?.inventory

@@ -36,7 +36,7 @@ public struct ProblemsAnswer: Codable, Sendable {
             all.append(
                 Problem(severity: .warning, nodes: maintenance.drained, title: title, sentences: [maintenance.text]))
         }
-        all += Problem.ofCluster(status)
+        all += Problem.ofCluster(status) + Problem.ofEndpoint(status)
         all += status.service.failedPercent.map { [Problem(failedPercent: $0)] } ?? []
         let lacksEngine = status.groups.contains { $0.availability.serving == false }
         // If the whole deployment is stopped, the problem of the cluster explains all groups.
@@ -164,6 +164,16 @@ extension Problem {
         return status.groups.isEmpty ? problem(.warning, "No group is planned") : []
     }
 
+    fileprivate static func ofEndpoint(_ status: ClusterStatus) -> [Problem] {
+        guard let text = status.endpointProblem, status.quorum.ok else { return [] }
+        guard status.serving == false else {
+            return [Problem(severity: .warning, title: "The address is unverified", sentences: [text])]
+        }
+        let holder = status.routers.filter { $0.holdsAddress == true }.compactMap(\.node)
+        let remedy = "What to do: check the firewall and the network of \(holder.first ?? "the routers' nodes")."
+        return [Problem(severity: .error, nodes: holder, title: "The address fails", sentences: [text + ".", remedy])]
+    }
+
     fileprivate static func ofTests(_ group: ClusterStatus.Group) -> Problem? {
         guard let why = group.unverified else { return nil }
         guard group.tests == .unverified else {
@@ -187,8 +197,16 @@ extension Problem {
             (.suspect, .warning, "Late answers from", "if this repeats, \(check)"),
             (.left, .warning, "The agent was stopped on", "run `systemctl start glm-agent` there"),
         ]
-        return table.compactMap { row in
-            let nodes = expected.filter { $0.state == row.state }.map(\.node)
+        let failed = expected.compactMap { member in
+            member.endError.map {
+                Problem(
+                    severity: .error, nodes: [member.node], title: "The agent of \(member.node) had to end",
+                    sentences: ["Its error: \($0)."])
+            }
+        }
+        let silent: [Problem] = table.compactMap { row in
+            let nodes = expected.filter { $0.state == row.state && ($0.endError == nil || $0.state != .left) }.map(
+                \.node)
             guard let first = nodes.first else { return nil }
             return Problem(
                 severity: row.severity, nodes: nodes,
@@ -198,6 +216,7 @@ extension Problem {
                     "What to do: \(row.remedy).",
                 ])
         }
+        return failed + silent
     }
 
     fileprivate static func ofTaints(_ member: ClusterStatus.Member) -> Problem? {
@@ -231,12 +250,12 @@ extension Problem {
         }
     }
 
-    /// The errors among the notes. Those of the same nodes share one problem.
+    /// The errors among the notes, and the troubles of hosts. Those of the same nodes share one problem.
     fileprivate static func ofNotes(_ notes: [ClusterStatus.Note]) -> [Problem] {
-        notes.filter { $0.severity == .error }.grouped(by: \.nodes).map { nodes, alike in
+        notes.filter { $0.severity == .error || $0.trouble != nil }.grouped(by: \.nodes).map { nodes, alike in
             let subject = nodes.isEmpty ? "The cluster" : nodes.joined(separator: ", ")
             return Problem(
-                severity: .error, nodes: nodes,
+                severity: alike.contains { $0.severity == .error } ? .error : .warning, nodes: nodes,
                 title: "\(subject) \(nodes.count > 1 ? "need" : "needs") an operator",
                 sentences: alike.map(\.text))
         }

@@ -40,6 +40,9 @@ public enum ProbeQuestion: Hashable, Sendable, CaseIterable {
 
 /// Probes engines over HTTP.
 public final class EngineProbe {
+    /// It fills a jumbo frame, as a prompt does.
+    public static let padding = String(repeating: "x", count: 9000)
+
     private let client: EndpointClient
 
     /// `timeLimit` is the timeout of one probe.
@@ -72,6 +75,19 @@ public final class EngineProbe {
     public func probe(_ question: ProbeQuestion, _ endpoint: Endpoint, completion: @escaping (ProbeResult) -> Void) {
         client.get(question.endpoint.paths, of: endpoint) { result in
             completion(Self.answer(result, to: question))
+        }
+    }
+
+    /// Takes the way of a client: a new connection, and a large request. It costs the engines nothing.
+    /// The completion gets the error, or nil if a router answers. One without workers answers 503.
+    public func reachRouter(at endpoint: Endpoint, completion: @escaping (String?) -> Void) {
+        let request = { HTTPClientRequest(.get, $0, headers: ["Padding": Self.padding], timeout: .seconds(2)) }
+        client.send(request, to: ProbeQuestion.router.endpoint.paths, of: endpoint) { result in
+            switch result {
+            case .success(let response):
+                completion([.ok, .serviceUnavailable].contains(response.status) ? nil : "HTTP \(response.status)")
+            case .failure(let error): completion(error.cause.text)
+            }
         }
     }
 

@@ -5,13 +5,25 @@
 import EventLoop
 import Glibc
 
-/// Writes the output of one shard. The calls block, which delays nobody but the engine.
+/// Output that is not in the log.
+struct LostOutput {
+    fileprivate var lines = 0
+    fileprivate var bytes = 0
+
+    mutating func add(_ output: [UInt8]) {
+        lines += output.count { $0 == UInt8(ascii: "\n") }
+        bytes += output.count
+    }
+}
+
+/// Writes the output of one shard. The calls block.
 final class RotatingLog {
     private let directory: String
     private let limits: LogLimits
     private var file: OpenFile?
     private var fileBytes = 0
-    private var lostBytes = 0
+    private var lost = LostOutput()
+    private var endsWithNewline = true
 
     init(directory: String, limits: LogLimits) throws(UVError) {
         self.directory = directory
@@ -21,13 +33,15 @@ final class RotatingLog {
     }
 
     /// Appends the bytes. Rotates at the end of a line where possible.
-    func write(_ bytes: [UInt8]) {
+    func write(_ bytes: [UInt8], thenLost dropped: LostOutput = LostOutput()) {
         do throws(UVError) {
             try noteLoss()
             try append(bytes[...])
         } catch {
-            lostBytes += bytes.count
+            lost.add(bytes)
         }
+        lost.lines += dropped.lines
+        lost.bytes += dropped.bytes
     }
 
     /// Continues in a new file if the current one was removed.
@@ -61,12 +75,14 @@ final class RotatingLog {
         guard let file else { return }
         defer { fileBytes = (try? file.length()) ?? fileBytes }
         try file.write(Array(bytes))
+        endsWithNewline = bytes.last == UInt8(ascii: "\n")
     }
 
     private func noteLoss() throws(UVError) {
-        guard lostBytes > 0 else { return }
-        try append(Array("[glm-agent: \(lostBytes) bytes of output could not be written]\n".utf8)[...])
-        lostBytes = 0
+        guard lost.bytes > 0 else { return }
+        let note = "[glm-agent: \(lost.lines) lines of output, with \(lost.bytes) bytes, could not be written]\n"
+        try append(Array(((endsWithNewline ? "" : "\n") + note).utf8)[...])
+        lost = LostOutput()
     }
 
     private func open() throws(UVError) {
@@ -77,6 +93,7 @@ final class RotatingLog {
 
     private func rotate() throws(UVError) {
         file = nil
+        endsWithNewline = true
         var count = 0
         while count < limits.files, Files.exists(EngineLog.file(count, in: directory)) {
             count += 1

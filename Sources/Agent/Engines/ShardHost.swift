@@ -97,6 +97,13 @@ public final class ShardHost {
         links[shard]?.stop(grace: grace)
     }
 
+    /// Has the routers of this node ask for the floating address, for a few seconds.
+    public func takeAddress() {
+        for link in links.values where link.launch.spec.floatingAddress != nil {
+            link.send(ShimRequest(takesAddress: true))
+        }
+    }
+
     /// The main process of the shard's engine, as its shim reported it; nil if none runs.
     func engine(of shard: ShardID) -> ProcessIdentity? {
         links[shard].flatMap { $0.hasEnded ? nil : $0.engine }

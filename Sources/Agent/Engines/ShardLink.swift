@@ -82,6 +82,7 @@ final class ShardLink {
     func start(_ command: [String]) {
         queue.run(
             { [launch, directory] () throws(UVError) in
+                try StateDisk(stateDirectory: launch.stateDirectory).prepareLaunch()
                 try Files.makeDirectories(directory.path, permissions: 0o700)
                 guard !Files.exists(directory.launchFile) else {
                     throw UVError(errno: EEXIST, operation: "launch into", subject: directory.path)
@@ -299,12 +300,12 @@ final class ShardLink {
     }
 
     private func sendStop() {
-        guard let wantedGrace, let connection else { return }
-        let request = ShimRequest(stopWithinMilliseconds: UInt32(clamping: wantedGrace.millisecondsRoundedUp))
-        let line = Array((request.json.compact + "\n").utf8)
-        // If the write is refused, the next connection sends the stop again.
-        _ = connection.write(line)
+        guard let wantedGrace else { return }
+        send(ShimRequest(stopWithinMilliseconds: UInt32(clamping: wantedGrace.millisecondsRoundedUp)))
     }
+
+    /// A refused write needs no answer. The next connection repeats a stop, and the agent repeats all else.
+    func send(_ request: ShimRequest) { _ = connection?.write(Array((request.json.compact + "\n").utf8)) }
 
     /// The shim hangs, so kill it. The kernel kills the engine with it, and the stamp identifies the other processes.
     private func stopWasNotAcknowledged() {

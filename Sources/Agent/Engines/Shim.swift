@@ -28,15 +28,12 @@ final class Shim {
     private let loop: Loop
     private let directory: ShardDirectory
     private let launch: ShardLaunch
-    private let claim: ShimClaim
-    private let log: RotatingLog
+    private let files: ShimFiles
+    private let queue: FileQueue
+    private var isWriting = false
     private var filter: SecretFilter
     private var status: ShimStatus
-    /// The identities of the files when they were last written.
-    private var written: [String: FileIdentity] = [:]
     private var keepTimer: LoopTimer?
-    private var touchTimer: LoopTimer?
-    private var lastComplaint = ""
     private var server: ShimServer?
     private var engine: ChildProcess?
     private var keeper: AddressKeeper?
@@ -61,26 +58,22 @@ final class Shim {
         guard let identity = ProcessIdentity.current else {
             throw UVError(errno: errno, operation: "read", subject: "/proc/self/stat")
         }
-        claim = ShimClaim(shim: identity)
+        let claim = ShimClaim(shim: identity)
         try claim.make(in: directory)
         guard csystem_become_child_subreaper() == 0 else {
             throw UVError(errno: errno, operation: "become a child subreaper")
         }
-        log = try RotatingLog(directory: directory.logDirectory, limits: launch.logLimits)
+        files = try ShimFiles(directory, launch, claim)
+        queue = FileQueue(loop)
         filter = SecretFilter(launch.secrets)
         status = ShimStatus(since: loop.wallTime)
         sweepTimer = LoopTimer(loop) { [weak self] in self?.sweep() }
         graceTimer = LoopTimer(loop) { [weak self] in self?.beginSweeping() }
-        server = try ShimServer(loop, path: directory.socketFile) { [weak self] in
-            self?.stop(grace: $0)
+        server = try ShimServer(loop, path: directory.socketFile) { [weak self] request in
+            if let grace = request.stopWithinMilliseconds { self?.stop(grace: .milliseconds(Int64(grace))) }
+            if request.takesAddress == true { self?.keeper?.takeOver() }
         }
-        for path in [directory.socketFile, directory.launchFile] {
-            written[path] = FileIdentity(of: path)
-        }
-        keepTimer = loop.every(Self.keepInterval) { [weak self] in self?.keepDirectory() }
-        touchTimer = loop.every(ShimStatus.touchInterval) { [weak self] in
-            self?.attempt { try Files.touch(directory.statusFile) }
-        }
+        keepTimer = loop.every(Self.keepInterval) { [weak self] in self?.store() }
         try watchOthers()
         start()
     }
@@ -110,6 +103,8 @@ final class Shim {
             self.engine = engine
             status.engine = ProcessIdentity(of: engine.pid)
             publish()
+            // A later agent finds the engine by this file. No request waits yet.
+            files.write()
         } catch {
             status.exit = .notStarted(error.description)
             beginSweeping()
@@ -131,7 +126,8 @@ final class Shim {
         defer { close(outputEnds.writing) }
         output = try DescriptorReader(loop, descriptor: outputEnds.reading) { [weak self] in
             guard let self else { return }
-            log.write(filter.pass($0))
+            files.append(filter.pass($0))
+            writeSoon()
         }
         let reportEnds = try PipeEnds()
         defer { close(reportEnds.writing) }
@@ -240,9 +236,10 @@ final class Shim {
     private func finish() {
         guard status.phase != .ended else { return }
         output?.drain()
-        log.write(filter.held)
+        files.append(filter.held)
         status.remaining = []
         enter(.ended)
+        files.write()
         keepTimer = nil
         server?.close()
         signals = []
@@ -258,55 +255,30 @@ final class Shim {
     }
 
     private func publish() {
-        written[directory.statusFile] = nil
-        keepDirectory()
+        store()
         server?.publish(status)
     }
 
     // MARK: - The directory
 
-    /// Writes missing files again, for example after somebody has removed the directory. A restarted agent finds the
-    /// engine only through these files. The launch record is last, as its reader needs the claim.
-    private func keepDirectory() {
-        attempt {
-            try Files.makeDirectories(directory.path, permissions: 0o700)
-        }
-        keep(directory.shimLogFile) {
-            let words = try OpenFile(directory.shimLogFile, .append, permissions: 0o600)
-            dup2(words.descriptor, STDERR_FILENO)
-        }
-        attempt(keepClaim)
-        keep(directory.statusFile) { try Record(status).write(to: directory.statusFile) }
-        keep(directory.socketFile) { try server?.listen() }
-        attempt(log.keep)
-        keep(directory.launchFile) { try Record(launch).write(to: directory.launchFile) }
+    private func store() {
+        files.store(status)
+        writeSoon()
     }
 
-    private func keep(_ path: String, _ write: () throws -> Void) {
-        if let identity = written[path], identity == FileIdentity(of: path) { return }
-        attempt {
-            try write()
-            written[path] = FileIdentity(of: path)
-        }
+    private func writeSoon() {
+        guard !isWriting, files.hasChanges else { return }
+        isWriting = true
+        queue.compute({ [files] in files.write() }) { [weak self] in self?.written($0) }
     }
 
-    /// If another claim exists, an agent has given up this engine and may have launched another one. So this engine
-    /// must end.
-    private func keepClaim() throws(UVError) {
-        guard let found = ShimClaim.read(from: directory) else {
-            return try claim.make(in: directory)
-        }
-        if found != claim { stop(grace: launch.grace) }
-    }
-
-    /// If a write fails, the next check tries again. Connected agents get everything through the socket.
-    private func attempt(_ write: () throws -> Void) {
-        do {
-            try write()
-        } catch {
-            if "\(error)" != lastComplaint { complain("\(error)") }
-            lastComplaint = "\(error)"
-        }
+    private func written(_ findings: ShimFiles.Findings) {
+        guard status.phase != .ended else { return }
+        // A directory that takes no socket takes no records either, and their writer has told that.
+        if findings.isSocketMissing { try? server?.listen() }
+        if findings.hasOtherClaim { stop(grace: launch.grace) }
+        isWriting = false
+        writeSoon()
     }
 }
 

@@ -1,14 +1,18 @@
 // The socket of the shim. A client receives the status at once and after every change, as one JSON document per line.
-// It may send `{"stop_within_milliseconds":N}` and nothing else.
+// It may send a `ShimRequest` and nothing else.
 
 import Base
 import EventLoop
 import Host
 
 /// One request of a client.
-struct ShimRequest: Codable {
+struct ShimRequest: Codable, Equatable {
     /// How long the engine has between SIGTERM and SIGKILL.
-    let stopWithinMilliseconds: UInt32
+    var stopWithinMilliseconds: UInt32?
+    /// The leader wants the floating address on this node.
+    var takesAddress: Bool?
+
+    enum CodingKeys: String, SparseKey { case stopWithinMilliseconds, takesAddress }
 }
 
 /// Accepts connections from agents.
@@ -27,15 +31,15 @@ final class ShimServer {
 
     private let loop: Loop
     private let path: String
-    private let onStop: (Duration) -> Void
+    private let onRequest: (ShimRequest) -> Void
     private var listener: StreamListener?
     private var clients: [Client] = []
     private var lastLine: [UInt8]?
 
-    init(_ loop: Loop, path: String, onStop: @escaping (Duration) -> Void) throws(UVError) {
+    init(_ loop: Loop, path: String, onRequest: @escaping (ShimRequest) -> Void) throws(UVError) {
         self.loop = loop
         self.path = path
-        self.onStop = onStop
+        self.onRequest = onRequest
         try listen()
     }
 
@@ -76,11 +80,11 @@ final class ShimServer {
 
     private func received(_ bytes: [UInt8], from client: Client) {
         for line in client.lines.append(bytes) {
-            guard let request = try? ShimRequest(json: JSONValue(parsing: line)) else {
+            guard let request = try? ShimRequest(json: JSONValue(parsing: line)), request != ShimRequest() else {
                 complain("a client sent something else than a request")
                 return drop(client)
             }
-            onStop(.milliseconds(Int64(request.stopWithinMilliseconds)))
+            onRequest(request)
         }
     }
 

@@ -72,17 +72,19 @@ public struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertibl
     public var description: String { "\(method.rawValue) \(url): \(reason)" }
 
     /// The description without the URL.
-    public var reason: String {
-        let what =
-            switch cause {
-            case .refused: "connection refused"
-            case .unreachable: "no connection could be made"
-            case .timedOut: "timed out"
-            case .unresolved: "the host name has no address"
-            case .reset: "the connection ended before the response was complete"
-            case .tooLarge: "the response is too large"
-            case .other: "failed"
-            }
-        return "\(what) (\(detail))"
+    public var reason: String { "\(cause.text) (\(detail))" }
+}
+
+extension HTTPClientError.Cause {
+    public var text: String {
+        switch self {
+        case .refused: "connection refused"
+        case .unreachable: "no connection could be made"
+        case .timedOut: "timed out"
+        case .unresolved: "the host name has no address"
+        case .reset: "the connection ended before the response was complete"
+        case .tooLarge: "the response is too large"
+        case .other: "failed"
+        }
     }
 }

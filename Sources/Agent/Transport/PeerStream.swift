@@ -61,7 +61,8 @@ final class PeerStream {
         ownHello = hello
         session = try TLSSession(local.tls, .client, at: local.loop.wallTime)
         connection = try StreamConnection.connect(
-            loop, to: .tcp(endpoint), from: configuration.sourceHost, within: configuration.dialLimit
+            loop, to: .tcp(endpoint), from: local.hasOwnAddress ? configuration.sourceHost : nil,
+            within: configuration.dialLimit
         ) { [weak self] in self?.handle($0) }
     }
 

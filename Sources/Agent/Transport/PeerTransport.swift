@@ -23,6 +23,8 @@ public final class PeerTransport {
     private var limiter = LogLimiter()
     /// When two agents with this peer's name were last seen.
     private var duplicatesSeen: [NodeID: Instant] = [:]
+    /// The peers that have connected from another address than theirs.
+    private var moved: [NodeID: (host: String, at: Instant)] = [:]
 
     private var loop: Loop { local.loop }
     private var configuration: TransportConfiguration { local.configuration }
@@ -69,6 +71,17 @@ public final class PeerTransport {
     /// Why this agent and some of its peers do not accept each other. Each reason appears once.
     public var distrust: [String] {
         links.keys.sorted().compactMap { links[$0]?.distrust }.uniqued
+    }
+
+    /// The peers that keep connecting from another address than theirs, with that address.
+    public var otherAddresses: [NodeID: String] {
+        moved.filter { loop.now - $0.value.at < configuration.dialLimit * 5 }.mapValues(\.host)
+    }
+
+    /// While this is false, connections come from any address of the host. Peers refuse them, but learn that address.
+    public var hasOwnAddress: Bool {
+        get { local.hasOwnAddress }
+        set { local.hasOwnAddress = newValue }
     }
 
     /// The key with which a peer is connected. Nil if it is not connected, or has no key.
@@ -126,7 +139,8 @@ public final class PeerTransport {
     /// Passes on the event of a link, and logs failures.
     private func report(_ event: PeerEvent) {
         switch event {
-        case .opened, .frame, .warning: break
+        case .opened(let node): moved[node] = nil
+        case .frame, .warning: break
         case .closed(let node, let reason): onEvent(.warning("stream to \(node) \(reason)"))
         case .dialFailed(let node, let reason):
             // Messages about a wrong secret have their own rate limit, so an earlier message about the node does not
@@ -210,6 +224,7 @@ public final class PeerTransport {
             return "node \(hello.node) is not in the node list"
         }
         guard host == link.endpoint.host else {
+            moved[hello.node] = (host, loop.now)
             return "node \(hello.node) connects from \(host), but the node list has \(link.endpoint.host)"
         }
         return nil

@@ -46,6 +46,7 @@ final class LocalEnd {
     var credentials: [NodeID: Credential]
     /// The number of streams that were dropped because both agents had dialled.
     var supersededStreams = 0
+    var hasOwnAddress = true
     private let instance = UInt64.random(in: 1 ... .max)
 
     init(_ loop: Loop, _ configuration: TransportConfiguration) throws {

@@ -23,7 +23,11 @@ extension EndTime: CBORWrapper {
 
 extension NodeReport: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(node, applied, shards, notes, metrics, loads)
+        if let addressTest {
+            output.record(node, applied, shards, notes, metrics, loads, addressTest)
+        } else {
+            output.record(node, applied, shards, notes, metrics, loads)
+        }
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -32,6 +36,7 @@ extension NodeReport: CBORRecord {
             shards: fields.nextShortened(), notes: fields.nextShortened(),
             metrics: fields.nextShortened())
         loads = try fields.next()
+        if !fields.isAtEnd { addressTest = try fields.next() }
     }
 }
 
@@ -107,7 +112,9 @@ extension ShardLogFindings: CBORRecord {
 
 extension LeaderView: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        if knowsPause {
+        if let address {
+            output.record(groups, reports, voters, settings, digest, lossCosts, withheld, address)
+        } else if knowsPause {
             output.record(groups, reports, voters, settings, digest, lossCosts, withheld)
         } else {
             output.record(groups, reports, voters, settings, digest, lossCosts)
@@ -120,6 +127,7 @@ extension LeaderView: CBORRecord {
         lossCosts = try fields.next()
         knowsPause = !fields.isAtEnd
         if knowsPause { withheld = try fields.nextShortened() }
+        if !fields.isAtEnd { address = try fields.next() }
     }
 }
 

@@ -43,6 +43,8 @@ public enum WireMessage: Hashable, Sendable {
     /// From the leader to the node at the beginning of a route. The reply is `tested`.
     case test(CanaryCall)
     case tested(CanaryAnswer)
+    /// From an agent that must end to all its contacts. The text is its error.
+    case ends(error: String)
 }
 
 /// What a node's store contains after an entry of the log.
@@ -91,6 +93,8 @@ public struct NodeReport: Hashable, Sendable {
     /// The metrics of the shards that serve, sorted by shard.
     public var metrics: [ShardMetrics]
     public var loads = LoadReport()
+    /// Nil unless the node tests the floating address.
+    public var addressTest: AddressTest?
 
     public init(
         node: NodeID, applied: LogIndex, shards: [ShardReport], notes: [NodeNote] = [], metrics: [ShardMetrics] = []
@@ -169,6 +173,8 @@ public struct LeaderView: Hashable, Sendable {
     public var withheld: [ClusterEvent] = []
     /// False for a leader of 2.0.0, which sends no `withheld`. It drops the order, and ignores an agreed pause.
     public var knowsPause = true
+    /// Nil without a floating address, and from a leader of 2.1.
+    public var address: AddressVerdict?
 
     public init(groups: [GroupSummary], reports: [NodeReport], voters: Int, settings: [FileSetting] = []) {
         self.groups = groups
@@ -335,6 +341,7 @@ extension WireMessage: CBORRecord {
         case .snapshot(let piece): output.record(Self.version, 15, piece)
         case .test(let call): output.record(Self.version, 16, call)
         case .tested(let answer): output.record(Self.version, 17, answer)
+        case .ends(let error): output.record(Self.version, 18, error)
         }
     }
 
@@ -361,6 +368,7 @@ extension WireMessage: CBORRecord {
         case 15: self = try .snapshot(fields.next())
         case 16: self = try .test(fields.next())
         case 17: self = try .tested(fields.next())
+        case 18: self = try .ends(error: fields.next())
         default: throw fields.invalid(Self.self)
         }
     }

@@ -111,9 +111,11 @@ struct Checker {
                     : "check the host and its login")
         }
         for (node, found) in answered {
-            for problem in found.troubles {
+            // The address and the weights have checks of their own.
+            for problem in found.troubles where [nil, .diskSpace].contains(problem.kind) {
                 // The agent needs a repair, but it may still be able to launch.
-                report(cluster.isOneGroup ? .risk : .error, node, problem.evidence, remedy: problem.remedy)
+                let isRisk = cluster.isOneGroup || problem.kind != nil
+                report(isRisk ? .risk : .error, node, problem.evidence, remedy: problem.remedy)
             }
         }
         return names(cluster.nodes.map(\.node))

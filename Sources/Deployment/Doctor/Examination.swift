@@ -91,12 +91,30 @@ public struct AbandonedShard: Codable, Hashable, Sendable {
 
 /// A problem that prevents an agent from doing its work, although it still answers.
 public struct AgentProblem: Codable, Hashable, Sendable {
+    /// A trouble of the host that stops no engine now, and may stop the next launch.
+    public enum Kind: String, Codable, Hashable, Sendable, CaseIterable {
+        case address, weights
+        case diskSpace = "disk-space"
+    }
+
+    public static let weightsRemedy = "Check the mount and its server. The next load needs them"
+
     public let evidence: String
     public let remedy: String
+    public let kind: Kind?
 
-    public init(_ evidence: String, remedy: String) {
+    enum CodingKeys: String, SparseKey { case evidence, remedy, kind }
+
+    public init(_ evidence: String, remedy: String, kind: Kind? = nil) {
         self.evidence = evidence
         self.remedy = remedy
+        self.kind = kind
+    }
+
+    public init(weights gap: Gap) {
+        self.init(
+            "the weights in \(gap.subject) cannot be read: \(gap.detail)",
+            remedy: Self.weightsRemedy, kind: .weights)
     }
 }
 

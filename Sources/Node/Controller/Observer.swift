@@ -155,14 +155,14 @@ struct ReportReading: ClusterReader {
             if orphans.isOccupied(node) { seen.occupied.insert(node) }
         }
         seen.orphans = orphans.all
-        seen.addressHolder = addressHolder
+        seen.addressHolder = addressHolder.map { ($0.nodes[0], report(of: $0)?.address == .held) }
         seen.awaitsEngines = orphans.waitBeforeFirstPlan != nil
         seen.hasClusterNumber = view.participants.cluster != nil
         seen.leadsFor = cluster.leadsFor
         return seen
     }
 
-    private func report(of instance: Instance, _ rank: NodeRank = .master) -> ShardReport? {
+    func report(of instance: Instance, _ rank: NodeRank = .master) -> ShardReport? {
         reports[instance.nodes[rank.value]]?[instance.shard(rank)]
     }
 
@@ -245,15 +245,11 @@ struct ReportReading: ClusterReader {
 
     // MARK: - Routers
 
-    /// The node that holds the floating address. A stopping router counts until its successor has taken over.
-    private var addressHolder: (node: NodeID, canRedirect: Bool)? {
-        for router in state.instances.reversed()
-        where router.role == .router && absentSince(router.nodes[0]) == nil {
-            if let address = report(of: router)?.address, address.isHeld {
-                return (router.nodes[0], address == .held)
-            }
+    /// The router that holds the floating address. A stopping router counts until its successor has taken over.
+    var addressHolder: Instance? {
+        state.instances.last {
+            $0.role == .router && absentSince($0.nodes[0]) == nil && report(of: $0)?.address?.isHeld == true
         }
-        return nil
     }
 
     /// The workers that a router knows. Without its agent, a router learns of no change. It then counts as `.untold`

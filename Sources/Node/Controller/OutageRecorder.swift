@@ -19,10 +19,10 @@ struct OutageRecorder: Sendable {
     typealias Record = (service: Service, capacity: [RoleCapacity], since: WallTime)
 
     /// What must be recorded now.
-    mutating func step(_ cluster: ClusterKnowledge, conditions: Conditions) -> Record? {
+    mutating func step(_ cluster: ClusterKnowledge, conditions: Conditions, address: Answer) -> Record? {
         nextDeadline = nil
         let now = cluster.now
-        let judge = Self.judge(cluster, conditions: conditions)
+        let judge = Self.judge(cluster, conditions: conditions, address: address)
         guard let service = judge.service else { return nil }
         let recorded = cluster.state.service.current
         let recordedLevel = recorded?.level ?? .notServing
@@ -46,13 +46,13 @@ struct OutageRecorder: Sendable {
         return (service, judge.capacity, since)
     }
 
-    private static func judge(_ cluster: ClusterKnowledge, conditions: Conditions) -> ServiceJudge {
+    private static func judge(_ cluster: ClusterKnowledge, conditions: Conditions, address: Answer) -> ServiceJudge {
         let state = cluster.state
         // A new deployment ends an outage only with the answer to a test request, unless the tests cannot verify it.
         let isNew = state.provenRevision != state.revision && state.service.current?.level == .notServing
         let isUnverified = state.running.contains { conditions[$0]?.tests?.result == .unverified }
         let needsTest = isNew && !isUnverified
-        return ServiceJudge(cluster.view) { group in
+        return ServiceJudge(cluster.view, address: address) { group in
             state.serves(group) { instance in
                 guard let summary = conditions[instance] else { return .unknown }
                 let awaitsTest = needsTest && summary.tests?.result == .pending

@@ -91,7 +91,8 @@ struct Survey: Sendable {
             guard instance.nodes.allSatisfy({ cluster.inventoried[$0]?.contains(instance.id) == true }) else {
                 continue
             }
-            let errors = findings.filter { $0.effect == .blocks }
+            // An engine that has loaded needs its weights no more.
+            let errors = findings.filter { $0.effect == .blocks && $0.remedy != AgentProblem.weightsRemedy }
             seen.groups[instance.name]?.errorsWhileServing = errors.prefix(Self.errorLimit).map(state.fingerprint)
         }
         return reference

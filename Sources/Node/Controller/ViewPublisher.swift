@@ -58,7 +58,8 @@ struct ViewPublisher: Sendable {
     }
 
     mutating func step(
-        _ cluster: ClusterKnowledge, conditions: Conditions, withheld: [ClusterEvent], steps: inout StepQueue
+        _ cluster: ClusterKnowledge, conditions: Conditions, withheld: [ClusterEvent], address: AddressVerdict?,
+        steps: inout StepQueue
     ) {
         let now = cluster.now
         let configuration = cluster.configuration
@@ -69,6 +70,7 @@ struct ViewPublisher: Sendable {
         view.digest = cluster.view.agreed.digest
         view.lossCosts = lossCosts?.costs ?? []
         view.withheld = withheld
+        view.address = address
         shownView = view
         if view != lastView { nextDeadline = min(nextDeadline, max(now, nextViewAt)) }
         guard nextDeadline <= now else { return }

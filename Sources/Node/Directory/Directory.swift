@@ -19,6 +19,8 @@ struct KnownNodes: Equatable, Sendable {
     var agentGoneReports: [NodeID: Instant] = [:]
     /// The keys with which the nodes are connected now, and this node's own key.
     var keys: [NodeID: NodeKey] = [:]
+    /// The error with which the agent of a node has ended, until one connects again.
+    var endErrors: [NodeID: String] = [:]
 
     /// Whether other nodes reported that this node was removed. It then starts nothing. It still asks for votes while
     /// it is a voter in its own log.
@@ -34,6 +36,7 @@ struct Directory: NodePart, Sendable {
         case logSummary(LogSummary, from: NodeID)
         case key(NodeKey?, of: NodeID)
         case revoke(NodeID, by: NodeID)
+        case ends(NodeID, error: String)
     }
 
     /// The new and the previous SWIM state of a node.
@@ -110,6 +113,7 @@ struct Directory: NodePart, Sendable {
         case .logSummary(let logSummary, let sender): received(logSummary, from: sender)
         case .key(let key, let node): nodes.keys[node] = key
         case .revoke(let node, let asker): revoke(node, by: asker)
+        case .ends(let node, let error): nodes.endErrors[node] = error.shortened(to: 1000).printable
         case nil: break
         }
         compareLogs()
@@ -160,6 +164,7 @@ struct Directory: NodePart, Sendable {
             sendLogSummary(to: node)
             // The agent is present, even if SWIM has not declared it alive again yet.
             nodes.agentGoneReports[node] = now
+            nodes.endErrors[node] = nil
             streams[node, default: 0] += 1
         case .agentGone(let node):
             nodes.agentGoneReports[node] = now

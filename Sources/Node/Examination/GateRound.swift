@@ -1,7 +1,7 @@
 // The leader's side of an examination: which nodes must still answer the current stage, and until when.
 
 import Base
-import WireProtocol
+public import WireProtocol
 
 /// An examination of the launch gate that is under way.
 struct GateRound: Equatable, Sendable {
@@ -43,7 +43,7 @@ struct GateRound: Equatable, Sendable {
 extension NodeQuestion {
     /// How long a node may take to answer. The search for software and the preflight may import SGLang, which takes
     /// long.
-    func timeout(_ configuration: NodeConfiguration) -> Duration {
+    public func timeout(_ configuration: NodeConfiguration) -> Duration {
         switch self {
         case .software, .preflight: configuration.examinationTimeout * 3
         case .facts, .reach, .inject: configuration.examinationTimeout

@@ -18,6 +18,8 @@ public struct AgentFacts: Sendable {
     public var rejectingSecret: [NodeID] = []
     /// Why this node and others do not accept each other, in the words of the node that refuses.
     public var distrust: [String] = []
+    /// The nodes that connect from another address than theirs, with that address.
+    public var otherAddresses: [NodeID: String] = [:]
 
     public init() {}
 }
@@ -26,6 +28,8 @@ public struct AgentFacts: Sendable {
 enum ConnectionProblem: Hashable {
     case duplicate(NodeID)
     case distrust(String)
+    /// `isPresent`: an agent of that node runs at the right address too.
+    case otherAddress(ConfiguredNode, String, isPresent: Bool)
     case secretDiffers(from: [NodeID])
     case secretRejectedByAll
 }
@@ -44,7 +48,12 @@ extension StatusReport {
     /// If the cluster needs these peers, the status reports that separately.
     var connectionProblems: [ConnectionProblem] {
         let differs = !agent.rejectingSecret.isEmpty && !isRejectedByAll
-        return agent.duplicates.map { .duplicate($0) } + agent.distrust.map { .distrust($0) }
+        let moved = members.compactMap { member in
+            agent.otherAddresses[member.node].map {
+                ConnectionProblem.otherAddress(member, $0, isPresent: absentSince(member.node) == nil)
+            }
+        }
+        return moved + agent.duplicates.map { .duplicate($0) } + agent.distrust.map { .distrust($0) }
             + (differs ? [.secretDiffers(from: agent.rejectingSecret)] : [])
     }
 

@@ -31,6 +31,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var modelPath: String?
     /// The URL of the floating address, which clients use. Nil if no address floats.
     public var endpoint: String?
+    /// Why clients cannot use that address, or may be unable to, although a router is ready.
+    public var endpointProblem: String?
     /// The state that the operator wants.
     public var wanted: Wanted
     public var members: [Member]
@@ -80,6 +82,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         /// The nodes that report it. Empty for a note about the cluster.
         public var nodes: [String] = []
         public var text: String
+        /// Set for a trouble of a host that `why` and the metrics show too: `address`, `weights` or `disk-space`.
+        public var trouble: String?
     }
 
     /// The progress of `glm-agent maintain`.
@@ -209,6 +213,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var inventory: InventoryDigest?
         /// Nil unless the node is a spare that keeps the weights in its page cache.
         public var cachedWeights: CachedWeights?
+        /// The error with which its agent has ended. Nil if the answering node has heard of none.
+        public var endError: String?
     }
 
     /// A reason to keep ranks away from a node.

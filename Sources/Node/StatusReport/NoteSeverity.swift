@@ -12,6 +12,7 @@ extension StatusReport {
     var rankedNotes: [ClusterStatus.Note] {
         let all = notes.map { note in
             var shown = ClusterStatus.Note(severity: note.severity, nodes: note.reporters.map(\.name), text: note.text)
+            if case .reported(.trouble(let problem), _) = note { shown.trouble = problem.kind?.rawValue }
             if case .reported(let reported, _) = note, mayComeFromClients(reported) {
                 shown.severity = .info
                 shown.text = Self.cancelledTransfersText
@@ -45,7 +46,7 @@ extension StatusNote {
         case .mixedMemFabric, .blockedRouter, .connection: .error
         case .undone, .fallback, .paused, .ignoredPause, .transferMismatch, .differingFiles, .unasked,
             .onProbation,
-            .cannotHoldAddress, .clock:
+            .cannotHoldAddress, .unreachedRouter, .clock:
             .warning
         case .gate(_, .risk, _): .warning
         case .unagreed, .gate: .info
@@ -60,6 +61,7 @@ extension StatusNote {
 extension NodeNote {
     fileprivate var severity: ClusterStatus.Note.Severity {
         switch self {
+        case .trouble(let problem) where problem.kind == .diskSpace: .warning
         case .notAllowed, .ofFormerCluster, .trouble, .unkillable, .abandoned, .unusableRows: .error
         case .untuned(_, wasTried: false), .fixedWorkers, .routerWarning, .canary(.noMetrics),
             .canary(.noProgressCounters):

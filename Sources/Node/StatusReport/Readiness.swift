@@ -18,6 +18,7 @@ enum NotReady: Hashable {
     case group(ClusterStatus.Group, isRoleDown: Bool)
     case router(ClusterStatus.Group, isOnlyRouter: Bool)
     case addressUnheld([AddressReport])
+    case address(AddressVerdict)
     /// The text is ``ClusterStatus/Group/unverified``.
     case unverified(String)
     case usersFail(percent: Int)
@@ -60,11 +61,18 @@ extension StatusReport {
         }
         // Groups that need an operator come first. Groups of the same urgency stay in the plan's order.
         reasons += (ofGroups + ofRouters).sorted { $0.urgency < $1.urgency }.map(\.reason)
-        if isAddressUnheld { reasons.append(.addressUnheld(addressReports)) }
+        if let addressReason { reasons.append(addressReason) }
         if let percent = state.failedPercent { reasons.append(.usersFail(percent: percent)) }
         // A group cannot answer a test while its partners are missing.
         let doubted = groups.filter { $0.tests == .unverified || reasons.isEmpty }
         return reasons + doubted.compactMap(\.unverified).uniqued.map { .unverified($0) }
+    }
+
+    /// Without a ready router, the reasons of the routers say enough.
+    var addressReason: NotReady? {
+        if isAddressUnheld { return .addressUnheld(addressReports) }
+        guard let verdict = leaderView.address, verdict.answers != .yes, !readyRouters.isEmpty else { return nil }
+        return .address(verdict)
     }
 
     /// Why the answers of the cluster are not verified. Nil if each role has a group that serves without such a doubt.

@@ -39,6 +39,7 @@ enum StatusNote: Hashable {
     case blockedRouter(GroupName, GateFinding)
     /// The node of a router could not take over the floating address.
     case cannotHoldAddress(NodeID, error: String)
+    case unreachedRouter(on: NodeID)
     case clock(of: NodeID, aheadMicroseconds: Int64, than: NodeID)
     case connection(ConnectionProblem)
 }
@@ -135,10 +136,12 @@ extension StatusReport {
 
     /// If nobody holds the address, the reasons tell why.
     private var addressNotes: [StatusNote] {
-        (isAddressUnheld ? [] : addressReports).compactMap { report in
+        let avoided = (leaderView.address?.avoided ?? []).map { StatusNote.unreachedRouter(on: $0) }
+        let unable: [StatusNote] = (isAddressUnheld ? [] : addressReports).compactMap { report in
             guard case .failed(let error) = report.state else { return nil }
             return .cannotHoldAddress(report.node, error: error)
         }
+        return unable + avoided
     }
 
     /// The largest clock difference that is tolerated, in microseconds. With a larger one, the logs of two nodes are

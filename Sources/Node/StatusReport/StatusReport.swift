@@ -39,12 +39,13 @@ struct StatusReport: NodePart {
         let routers = groups.filter { $0.role == .router }.map { routerStatus($0.name) }
         let reasons = reasons(engines, routers: routers.map(\.group))
         let all = engines + routers.map(\.group)
-        let judge = ServiceJudge(view) { name in
+        // A doubt about the address is told as `unverified`.
+        let judge = ServiceJudge(view, address: addressAnswers == .no ? .no : .yes) { name in
             Answer(published: all.first { $0.name == name.name }?.availability.serving)
         }
 
         let answers = serving(judge)
-        let unverified = answers == true ? unverified(engines) : nil
+        let unverified = answers == true ? unverified(engines) ?? leaderView.address?.problem : nil
         return ClusterStatus(
             node: local.name, cluster: configuration.cluster,
             version: configuration.version, page: agent.page, term: consensus.term.value,
@@ -53,6 +54,7 @@ struct StatusReport: NodePart {
             profile: state.deployment?.profile.name, revision: state.revision,
             modelPath: state.deployment?.modelPath,
             endpoint: state.deployment?.endpoint?.address.map { "http://\($0)" },
+            endpointProblem: readyRouters.isEmpty ? nil : addressReason?.text,
             wanted: state.isWanted ? .running : .stopped,
             members: memberStatus, groups: engines, routers: routers,
             ready: reasons.isEmpty, serving: unverified == nil ? answers : nil,
@@ -88,7 +90,8 @@ struct StatusReport: NodePart {
                 cordon: cordonState(of: node.node), isSpare: spares.contains(node.node),
                 taints: state.taints(of: node.node, at: stamp.time).map { .init($0, in: state) },
                 inventory: member.flatMap { InventoryDigest($0.metadata) },
-                cachedWeights: hasCurrentReport(of: node.node) ? report(of: node.node)?.loads.weights : nil)
+                cachedWeights: hasCurrentReport(of: node.node) ? report(of: node.node)?.loads.weights : nil,
+                endError: view.nodes.endErrors[node.node])
         }
     }
 

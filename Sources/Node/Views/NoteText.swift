@@ -157,6 +157,11 @@ extension ConnectionProblem {
         case .duplicate(let node):
             "two agents run as \(node): the cluster uses the one that was started first. Stop the other"
         case .distrust(let words): words
+        case .otherAddress(let member, let host, isPresent: true):
+            "an agent at \(host) claims to be \(member.node), and is refused. If its machine is a copy, stop that agent"
+        case .otherAddress(let member, let host, isPresent: false):
+            "the address of \(member.node) has changed from \(member.address) to \(host). "
+                + "Give it the old address again, or change `nodes` and apply the file"
         case .secretDiffers(let nodes):
             "this node and \(nodes.names) have different secrets (or clusters): copy the right secret "
                 + "to the node that differs from the others, and restart its agent"

@@ -25,10 +25,27 @@ extension NotReady {
                 + (isRoleDown ? "; no \(group.role) group serves" : "")
         case .router(let router, let isOnly):
             "\(isOnly ? "the router" : router.name) is \(router.stateText)"
+        case .address(let verdict):
+            (verdict.problem ?? "") + (verdict.successor.map { "; the address moves to \($0)" } ?? "")
         case .addressUnheld(let reports):
             (["no node holds the address of `endpoint`"] + reports.compactMap(\.problem).uniqued)
                 .joined(separator: "; ")
         }
+    }
+}
+
+extension AddressVerdict {
+    /// Nil if the address answers.
+    var problem: String? {
+        if let failure {
+            let place = holder.map { " on \($0)" } ?? ""
+            return "the address of `endpoint`\(place) does not answer \(witnesses.names): \(failure)"
+        }
+        guard isHolderKnown else {
+            let last = lastHolder.map { "; \($0.node) held it last" } ?? ""
+            return "no agent watches the router that has the address of `endpoint`\(last)"
+        }
+        return passes ? nil : "no other node has reached the address of `endpoint` yet"
     }
 }
 
@@ -107,6 +124,9 @@ extension StatusNote {
                 + (nodes.isEmpty ? "" : " (\(nodes.names))")
         case .blockedRouter(let router, let finding):
             "\(router) cannot start: \(finding.text); \(finding.remedy)"
+        case .unreachedRouter(let node):
+            "other nodes could not reach the router on \(node), so the address of `endpoint` avoids that node; "
+                + "check its firewall and its network"
         case .cannotHoldAddress(let node, let error):
             "\(node) cannot take over the address of `endpoint`: \(error)"
         case .clock(let node, let ahead, let local):

@@ -19,6 +19,7 @@ struct Worker: NodePart, Sendable {
     private(set) var view: NodeView
     private(set) var shards: LocalShards
     private var routers: LocalRouters
+    private var witness = AddressWitness()
     private var cannLogs = CANNLogRequests()
     private var unwatched = UnwatchedSchedulers()
     private var sender: ReportSender
@@ -49,6 +50,8 @@ struct Worker: NodePart, Sendable {
         shards.see(view)
         routers.see(view)
         handle(input, into: &actions)
+        let targets = witness.step(routers)
+        if !targets.isEmpty { actions.append(.testAddresses(targets)) }
 
         let current = Basis(self)
         let hasChanged = current != basis
@@ -56,6 +59,8 @@ struct Worker: NodePart, Sendable {
         if hasChanged || shards.stopOrder.hasWaitingShards { shards.startAndStop(into: &actions) }
         let mayHaveMessages = hasChanged || sender.nextDeadline <= now
         let messages = mayHaveMessages ? messagesToLeader() : []
+        // This repeats with the report.
+        if mayHaveMessages, view.leader != nil, leaderView.address?.successor == local { actions.append(.takeAddress) }
         routers.updateWorkers(of: shards, into: &actions)
         cannLogs.request(for: shards.machines, leaderView: view.leaderView, into: &actions)
         return messages
@@ -70,6 +75,7 @@ struct Worker: NodePart, Sendable {
         case .inherited(let shard, let cluster): shards.inherited(shard, from: cluster)
         case .routerAnswered(let shard, let answer): routers.answered(shard, answer, into: &actions)
         case .dialled(let unreachable): routers.dialled(unreachable: unreachable)
+        case .addressesTested(let errors): witness.answered(errors: errors, at: now)
         case .inventoried(_, let document?): sender.inventoried(document, seeing: view, into: &actions)
         case .measured(let measured): metrics = measured
         case .loadsChanged(let report): loads = report
@@ -94,6 +100,7 @@ struct Worker: NodePart, Sendable {
         var current = NodeReport(
             node: local, applied: view.agreed.index, shards: reports, notes: notes, metrics: metrics)
         current.loads = loads
+        current.addressTest = witness.report
         return current
     }
 
@@ -127,7 +134,9 @@ struct Worker: NodePart, Sendable {
     }
 
     /// When the next step is due even if nothing happens.
-    var nextDeadline: Instant? { earlier(sender.nextDeadline, earlier(routers.nextDeadline, shards.nextDeadline)) }
+    var nextDeadline: Instant? {
+        earlier(earlier(sender.nextDeadline, witness.nextDeadline), earlier(routers.nextDeadline, shards.nextDeadline))
+    }
 
     /// Everything that the shards and the messages to the leader depend on, except the time. Most steps change none of
     /// it.
@@ -144,6 +153,7 @@ struct Worker: NodePart, Sendable {
         let routerNotes: [ShardID: [NodeNote]]
         let routerWorkers: [ShardID: [String]?]
         let inventory: SentInventory?
+        let addressTest: AddressTest?
 
         init(_ worker: Worker) {
             let view = worker.view
@@ -159,6 +169,7 @@ struct Worker: NodePart, Sendable {
             routerNotes = worker.routers.running.mapValues(\.notes)
             routerWorkers = worker.routers.running.mapValues(\.machine.listedURLs)
             inventory = worker.sender.inventory
+            addressTest = worker.witness.report
         }
     }
 }

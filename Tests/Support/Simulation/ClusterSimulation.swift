@@ -264,7 +264,8 @@ public struct ClusterSimulation {
         case .callRouter(let router, _, let call): callRouter(router, call, on: index)
         case .forget(let shard): hosts[index].ended.removeAll { $0 == shard }
         case .callCanary(let call): callCanary(call, from: index)
-        case .recordHealth: break
+        case .recordHealth, .takeAddress: break
+        case .testAddresses: later(.addressesTested(errors: [:]), index)
         case .dial: later(.dialled(unreachable: []), index)
         case .probeMaster(let group, _): probeMaster(group, from: index)
         case .readLogsNow(let shard):

@@ -62,7 +62,18 @@ final class ClusterDoctor {
     private func survey(onProgress: @escaping (String) -> Void) -> NodeSurvey {
         NodeSurvey(
             driver.loop, nodes: driver.machine.members.map(\.node),
-            ask: { [driver] in driver.operate(.examine($0, $1), completion: $2) },
-            onProgress: onProgress)
+            ask: ask, onProgress: onProgress)
+    }
+
+    /// The node machine limits only the time of other nodes. This host may hang as well.
+    private func ask(_ node: NodeID, _ question: NodeQuestion, completion: @escaping (PeerAnswer) -> Void) {
+        var waiting: ((PeerAnswer) -> Void)? = completion
+        let timer = driver.loop.after(question.timeout(driver.machine.configuration)) {
+            waiting.take()?(.refused(.noAnswer(node, isOrder: false)))
+        }
+        driver.operate(.examine(node, question)) {
+            timer.cancel()
+            waiting.take()?($0)
+        }
     }
 }

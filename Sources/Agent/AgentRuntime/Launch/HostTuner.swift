@@ -12,11 +12,14 @@ import WireProtocol
 
 /// Compares or changes the settings of this host, as `host_tuning` says.
 final class HostTuner {
+    private static let renewalInterval = Duration.seconds(60)
+
     private let mode: HostTuningMode
     private let tuning: Host.HostTuning
     private let queue: FileQueue
     private let notes: AgentNotes
     private let plan: () -> HostPlan
+    private var renewalDue = Instant.zero
 
     init(_ loop: Loop, _ configuration: AgentConfiguration, notes: AgentNotes, plan: @escaping () -> HostPlan) {
         mode = configuration.hostTuning
@@ -26,7 +29,14 @@ final class HostTuner {
         self.plan = plan
     }
 
-    /// Runs for a new or an adopted engine. The settings that still differ become a note.
+    /// Call this while shards run, because other programs change these settings too.
+    func renew(at now: Instant) {
+        guard now >= renewalDue else { return }
+        renewalDue = now + Self.renewalInterval
+        tune {}
+    }
+
+    /// Runs before each launch. The settings that still differ become a note.
     func tune(completion: @escaping () -> Void) {
         guard mode != .off else { return completion() }
         let (wanted, applies) = (HostSetting.wanted(by: plan()), mode == .apply)

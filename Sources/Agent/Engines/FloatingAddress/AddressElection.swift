@@ -13,6 +13,8 @@ enum RouterFitness: UInt8, Comparable, CaseIterable {
     /// It answers, but lacks workers.
     case alive
     case ready
+    /// It is a ready standby, and the leader wants the address there. Only a question has this value.
+    case chosen
 
     static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 }
@@ -60,6 +62,8 @@ struct AddressElection {
     /// How long a holder without workers keeps the address from a ready standby. Routers get their workers at slightly
     /// different times. Requests wait in a router for about this long.
     private static let yieldDelay = Duration.seconds(6)
+    /// The agent repeats the choice of the leader within this time.
+    private static let choiceLifetime = Duration.seconds(3)
 
     private(set) var state: AddressState
     private(set) var nextDeadline: Instant
@@ -71,6 +75,7 @@ struct AddressElection {
     /// The best standby that was heard recently.
     private var rival: (candidate: AddressCandidate, at: Instant)?
     private var outrankedSince: Instant?
+    private var chosenUntil = Instant.zero
 
     init(_ own: AddressCandidate, at now: Instant, holds: Bool = false) {
         (self.own, state) = (own, holds ? .held : .vacant)
@@ -89,8 +94,12 @@ struct AddressElection {
         }
         unanswered += 1
         nextDeadline = now + Self.retry
-        return [.send(.question(own))]
+        guard own.fitness == .ready, now < chosenUntil else { return [.send(.question(own))] }
+        // A shim of 2.1 reads only the first question.
+        return [.send(.question(own)), .send(.question(AddressCandidate(fitness: .chosen, mac: own.mac)))]
     }
+
+    mutating func choose(at now: Instant) { chosenUntil = now + Self.choiceLifetime }
 
     mutating func probed(_ fitness: RouterFitness, at now: Instant) -> [Action] {
         own.fitness = fitness
@@ -107,7 +116,7 @@ struct AddressElection {
             isTaken(.standby)
             return actions
         case .question(let other) where other.mac != own.mac:
-            if rival(at: now).map({ $0 < other || $0.mac == other.mac }) ?? true {
+            if rival(at: now).map({ $0 <= other || ($0.mac == other.mac && $0.fitness != .chosen) }) ?? true {
                 rival = (other, now)
             }
             // The holder has resigned. One question confirms that nobody else has the address.

@@ -29,7 +29,7 @@ final class AddressKeeper {
     /// The port on which the router listens.
     private let port: UInt16
     private let probe: EngineProbe
-    private let redirect: PortRedirect
+    private var redirect: PortRedirect
     /// Why this node cannot redirect connections.
     private var redirectError: String?
     private let onChange: (AddressState) -> Void
@@ -58,6 +58,8 @@ final class AddressKeeper {
         timer = loop.after(.zero) { [weak self] in self?.tick() }
         probeTimer = loop.after(.zero) { [weak self] in self?.probeRouter() }
     }
+
+    func takeOver() { election?.choose(at: loop.now) }
 
     /// The router has ended. Gives up the address for good.
     func close() {
@@ -114,6 +116,7 @@ final class AddressKeeper {
                 timer?.arm(after: Self.pollInterval)
                 return
             }
+            try redirect.renew()
             try connect()
             step { $0.tick(at: $1) }
         } catch {

@@ -11,18 +11,31 @@ struct PortRedirect {
     private typealias Bytes = [UInt8]
 
     private enum Operation: UInt16 {
-        case newTable = 0, deleteTable = 2, newChain = 3, newRule = 6, deleteRules = 8
+        case newTable = 0, deleteTable = 2, newChain = 3, newRule = 6, getRules = 7, deleteRules = 8
     }
 
-    let endpoint: Endpoint
+    private let endpoint: Endpoint
+    /// The last redirect, and the rules that the kernel showed after it.
+    private var wanted: (port: UInt16?, rules: [Bytes])?
+
+    init(endpoint: Endpoint) { self.endpoint = endpoint }
 
     /// Tries a redirect without a change.
     func check() throws(UVError) { try send(rules(to: endpoint.port), commits: false) }
 
     /// New connections go to this port from now on. Nil ends the translation, also for the open connections. So a
     /// successor names its port even if that is the port of the address.
-    func point(to port: UInt16?) throws(UVError) {
+    mutating func point(to port: UInt16?) throws(UVError) {
         try send(message(.deleteRules, table) + (port.map(rules) ?? []))
+        wanted = (port, (try? listRules()) ?? [])
+    }
+
+    /// Writes the rules again if they have changed. A reload of a firewall removes them, or restores old ones.
+    mutating func renew() throws(UVError) {
+        // Rules that cannot be listed now may still work. The next call looks again.
+        guard let wanted, let rules = try? listRules() else { return }
+        let isMissing = wanted.port != nil && wanted.rules.isEmpty
+        if rules != wanted.rules || isMissing { try point(to: wanted.port) }
     }
 
     func remove() throws(UVError) { try send(message(.deleteTable, table)) }
@@ -72,18 +85,40 @@ struct PortRedirect {
     /// One transaction, which first makes the table. The kernel has handled it when `send` returns, and answers only
     /// errors.
     private func send(_ messages: Bytes, commits: Bool = true) throws(UVError) {
+        let nftables: Bytes = [0, 0, 0, 10]
+        let (begin, end) = (frame(16, nftables), commits ? frame(17, nftables) : [])
+        _ = try exchange([begin, message(.newTable, table), messages, end].flatMap { $0 })
+    }
+
+    /// The rules of the table, without the number that every change of any table raises.
+    private func listRules() throws(UVError) -> [Bytes] {
+        let dump: UInt16 = 0x300
+        let answers = try exchange(frame(10 << 8 | Operation.getRules.rawValue, [2, 0, 0, 0] + table, flags: dump))
+        return answers.map { Bytes($0.dropFirst(4)) }.filter { $0.starts(with: table) }
+    }
+
+    /// - Returns: the bodies of the first answers.
+    private func exchange(_ request: Bytes) throws(UVError) -> [Bytes] {
         let (operation, subject) = ("use nftables for", endpoint.description)
-        let (netfilter, nftables): (Int32, Bytes) = (12, [0, 0, 0, 10])
+        let (netfilter, errorType): (Int32, UInt16) = (12, 2)
         let descriptor = try systemCall(operation, subject) {
             socket(AF_NETLINK, Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue), netfilter)
         }
         defer { close(descriptor) }
-        let (begin, end) = (frame(16, nftables), commits ? frame(17, nftables) : [])
-        let batch = [begin, message(.newTable, table), messages, end].flatMap { $0 }
-        try systemCall(operation, subject) { Int32(Glibc.send(descriptor, batch, batch.count, 0)) }
-        var answer = [Int32](repeating: 0, count: 5)
-        guard recv(descriptor, &answer, 20, Int32(MSG_DONTWAIT)) > 0 else { return }
-        throw UVError(errno: -answer[4], operation: operation, subject: subject)
+        try systemCall(operation, subject) { Int32(Glibc.send(descriptor, request, request.count, 0)) }
+        var buffer = Bytes(repeating: 0, count: 8192)
+        let count = recv(descriptor, &buffer, 8192, Int32(MSG_DONTWAIT))
+        var rest = buffer.prefix(max(count, 0))
+        var bodies: [Bytes] = []
+        while rest.count >= 20 {
+            let length = max(Int(rest.withUnsafeBytes { $0.loadUnaligned(as: UInt32.self) }), 20)
+            let type = rest.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: 4, as: UInt16.self) }
+            let code = rest.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: 16, as: Int32.self) }
+            if type == errorType { throw UVError(errno: -code, operation: operation, subject: subject) }
+            bodies.append(Bytes(rest.prefix(length).dropFirst(16)))
+            rest = rest.dropFirst((length + 3) & ~3)
+        }
+        return bodies
     }
 
     private func message(_ operation: Operation, _ attributes: Bytes) -> Bytes {

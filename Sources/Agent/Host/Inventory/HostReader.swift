@@ -9,10 +9,8 @@ struct HostReader: Sendable {
     let files: NodeFiles
     let environment: [String: String]
     let request: InventoryRequest
-    /// The weights of the last inventory.
-    var earlier: WeightsDigest?
 
-    /// An inventory without the facts that tools provide.
+    /// An inventory without the weights, and without the facts that tools provide.
     func read() -> NodeInventory {
         var found = NodeInventory()
         read(into: &found.kernel)
@@ -30,7 +28,6 @@ struct HostReader: Sendable {
         found.sharedMemoryBytes = sharedMemoryBytes()
         found.openFiles = limit("Max open files")
         found.lockedMemory = limit("Max locked memory")
-        found.weights = weights()
         SoftwareReader(files: files, environment: environment).read(into: &found.software)
         read(scan, into: &found.firewall)
         return found
@@ -129,30 +126,6 @@ struct HostReader: Sendable {
     private func parameter(_ name: String) -> String? {
         files.text(SystemHostTuner.parameterPath(name)).value.map { text in
             text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
-        }
-    }
-
-    // MARK: - Weights
-
-    private func weights() -> Fact<WeightsDigest> {
-        guard let path = request.weights else {
-            return .unknown(Gap(.notAsked, "weights", "no directory was named"))
-        }
-        do throws(UVError) {
-            let listed = try weightFiles(in: files.root.path(path))
-            let hash = files.text("\(path)/config.json").map { sha256($0) }
-            var digest = WeightsDigest(path: path, files: listed, configurationHash: hash)
-            // The gate repeats its examination every few seconds, and the headers of a large model take as long.
-            if request.scope == .launch, let earlier, earlier.path == path, earlier.files == listed,
-                earlier.contents?.defects.isEmpty == true
-            {
-                digest.contents = earlier.contents
-            } else if request.scope != .image {
-                digest.contents = ModelReader.read(files.root.path(path), listed)
-            }
-            return .known(digest)
-        } catch {
-            return .unknown(files.gap(path, error))
         }
     }
 }

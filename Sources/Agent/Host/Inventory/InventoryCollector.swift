@@ -59,6 +59,7 @@ public final class InventoryCollector {
     /// The path of this program. It is read early, because an upgrade replaces the file.
     let program = resolvedPath("/proc/self/exe") ?? CommandLine.arguments[0]
     private let queue: FileQueue
+    private let storage: WeightStorage
     /// The last inventory that has more than the dies.
     public private(set) var latest: NodeInventory?
 
@@ -71,6 +72,7 @@ public final class InventoryCollector {
         fabric = VendorTool(.hccnTool, runner, limit: .seconds(10))
         engines = AscendEnvironment(runner)
         queue = FileQueue(loop)
+        storage = WeightStorage(loop, root: root)
     }
 
     /// Collects an inventory. This takes some seconds on a node with NPUs. The completion is called after this call has
@@ -83,9 +85,12 @@ public final class InventoryCollector {
         var (environment, python, rules) = (found.environment, found.software.python, found.firewall.rules)
         let readFiles = { [self] (variables: [String: String]?) in
             let reader = HostReader(
-                files: NodeFiles(root: runner.root), environment: variables ?? runner.environment,
-                request: request, earlier: latest?.weights.value)
+                files: NodeFiles(root: runner.root), environment: variables ?? runner.environment, request: request)
             queue.compute({ reader.read() }, then: join.awaiting { found = $0 })
+        }
+        var weights = found.weights
+        if request.scope != .dies {
+            storage.read(request, earlier: latest?.weights.value, completion: join.awaiting { weights = $0 })
         }
         var inside: Fact<ImageInventory>?
         if request.scope == .dies {
@@ -108,6 +113,7 @@ public final class InventoryCollector {
         let tools = request.scope == .image ? nil : InventoryCollection(npu: npu, fabric: fabric, request, join)
         join.then { [self] in
             tools?.complete(&found)
+            found.weights = weights
             found.environment = environment
             found.software.python = python
             found.firewall.rules = rules

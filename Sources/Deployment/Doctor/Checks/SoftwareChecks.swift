@@ -125,6 +125,10 @@ extension Checker {
                     defect.kind == .unreadable || answered.allSatisfy { $0.1.defects.contains(defect) }
                 }
                 if isComparable { digests.append((node, digest)) }
+            // Only a directory that does not answer proves a hang. Its files may be slow.
+            case .unknown(let gap) where gap.kind == .timedOut && gap.subject == found.modelPath:
+                let problem = AgentProblem(weights: gap)
+                report(.error, node, problem.evidence, remedy: problem.remedy)
             case .unknown where found.model?.isDirectory == false:
                 report(.unknown, node, "the model is no directory, so its files were not examined")
             case .unknown(let gap) where gap.kind == .notInstalled:

@@ -189,7 +189,8 @@ struct EngineProgress: Hashable, Sendable {
     }
 
     /// The old snapshots existed at the last reading, and their timestamps say how much later the new ones came. So a
-    /// stall counts from its start, and not from the test that meets it. Nil if a clock has stepped.
+    /// stall counts from its start, and not from the test that meets it. A small step back of a clock makes one stall
+    /// seem longer, by less than the time between two readings.
     private func latestRenewal(from old: EngineSigns, to new: EngineSigns) -> Instant? {
         let gaps = zip(old.ranks, new.ranks).map { Duration.milliseconds(($1.timestamp ?? 0) &- ($0.timestamp ?? 0)) }
         guard let readAt, let gap = gaps.max(), gap > .zero, gap < Self.longestPass else { return nil }

@@ -145,6 +145,17 @@ struct AddressElectionTests {
         #expect(segment.run(milliseconds: 1500) == [[1], [], [0]])
     }
 
+    @Test(arguments: [(1, [1]), (4, [0])])
+    func `a ready holder yields only to a standby that stays chosen`(repeats: Int, holders: [Int]) {
+        var segment = settled()
+        for _ in 0..<repeats {
+            let now = segment.now
+            segment.hosts[0].election?.choose(at: now)
+            segment.run(milliseconds: 2000)
+        }
+        #expect(segment.run(milliseconds: 10_000) == [holders])
+    }
+
     @Test func `a router that returns does not take the address back`() {
         var segment = settled()
         segment.set(1, .down)

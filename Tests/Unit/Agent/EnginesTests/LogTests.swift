@@ -54,6 +54,26 @@ extension EnginesTests {
             #expect(read.allSatisfy { $0.utf8.count <= limits.fileBytes }, "seed \(seed)")
         }
 
+        @Test func `a log is shown without its colour codes`() throws {
+            let bench = try Workbench()
+            let log = try RotatingLog(directory: bench.directory.logDirectory, limits: .standard)
+            log.write(Array("\u{1B}[2m12:00\u{1B}[0m \u{1B}[31mERROR\u{1B}[0m no worker\n".utf8))
+            let reader = LogReader(bench.directory)
+            #expect(try reader.tail(lines: 1) == ["12:00 ERROR no worker"])
+            #expect(try reader.piece(lastLines: 0, from: 0).text == "12:00 ERROR no worker\n")
+        }
+
+        @Test(arguments: [true, false])
+        func `a lack of space costs the oldest log first, and never that of a running engine`(runs: Bool) throws {
+            let bench = try Workbench()
+            let directory = bench.directory.logDirectory
+            try RotatingLog(directory: directory, limits: LogLimits(fileBytes: 2, files: 3))
+                .write(Array("a\nb\nc\n".utf8))
+            if runs { try Files.replace(bench.directory.launchFile, with: []) }
+            let old = (runs ? [2, 1] : [2, 1, 0]).map { EngineLog.file($0, in: directory) }
+            #expect(try StateDisk(stateDirectory: bench.state).oldLogs() == old)
+        }
+
         @Test func `the log says how many bytes could not be written to the disk`() throws {
             let bench = try Workbench()
             let directory = bench.directory.logDirectory
@@ -67,7 +87,7 @@ extension EnginesTests {
             log.write(Array("kept\n".utf8))
             #expect(
                 try LogReader(bench.directory).tail(lines: 9) == [
-                    "[glm-agent: 9 bytes of output could not be written]", "kept",
+                    "[glm-agent: 2 lines of output, with 9 bytes, could not be written]", "kept",
                 ])
         }
 

@@ -3,6 +3,7 @@
 import Base
 import CBOR
 import ClusterState
+import Consensus
 import Diagnosis
 import Profiles
 import Supervision
@@ -341,7 +342,24 @@ extension Sample {
         return answer
     }
 
+    private static var witnessReport: NodeReport {
+        var report = NodeReport(node: NodeID("n2"), applied: .zero, shards: [])
+        report.addressTest = AddressTest(holder: NodeID("n1"))
+        report.addressTest?.failure = "timed out"
+        return report
+    }
+
+    private static var addressView: LeaderView {
+        var view = LeaderView(groups: [], reports: [], voters: 1)
+        view.address = AddressVerdict()
+        view.address?.successor = NodeID("n2")
+        return view
+    }
+
     static let reasons = [
+        Sample("test of the address", .report(witnessReport)),
+        Sample("verdict about the address", .view(addressView)),
+        Sample("error of an agent", .ends(error: "the disk hangs")),
         Sample("test request", .test(call)),
         Sample("result of a test request", .tested(testResult)),
         Sample("reason without data", message(with: .collectingEnds)),

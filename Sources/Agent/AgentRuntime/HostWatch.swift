@@ -1,0 +1,102 @@
+// What the next launch needs from this host: its address, space for the state, and the storage of the weights. All of
+// that may change while the engines serve, so it is read again before a repair depends on it.
+
+import Ascend
+import Base
+import ClusterState
+import Doctor
+import Engines
+import EventLoop
+import Host
+import Node
+import WireProtocol
+
+final class HostWatch {
+    private static let interval = Duration.seconds(5)
+
+    private let driver: NodeDriver
+    private let configuration: AgentConfiguration
+    private let own: ConfiguredNode
+    private let notes: AgentNotes
+    private let queue: FileQueue
+    private let weights: WeightStorage
+    /// With the setting `interface`, the address may be on none by intention.
+    private let isAddressOnInterface: Bool
+    /// False while no interface has the address of this node.
+    private(set) var hasOwnAddress = true
+    private var due = Instant.zero
+    /// The checks that are under way. One that hangs must not delay the others.
+    private var running: Set<AgentNotes.Subject> = []
+
+    init(_ driver: NodeDriver, _ configuration: AgentConfiguration, own: ConfiguredNode, notes: AgentNotes) {
+        self.driver = driver
+        self.configuration = configuration
+        self.own = own
+        self.notes = notes
+        isAddressOnInterface = HostFacts.current().owns(own.address)
+        queue = FileQueue(driver.loop)
+        weights = WeightStorage(driver.loop, root: configuration.root)
+    }
+
+    /// Call this every few seconds.
+    func update() {
+        guard driver.loop.now >= due else { return }
+        due = driver.loop.now + Self.interval
+        readInterface()
+        if running.insert(.space).inserted { checkSpace() }
+        if running.insert(.weights).inserted { checkWeights() }
+    }
+
+    func readInterface() {
+        let host = HostFacts.current()
+        // The list is empty if it cannot be read.
+        guard !host.interfaces.isEmpty, isAddressOnInterface else { return }
+        hasOwnAddress = host.owns(own.address)
+        guard let name = host.interface(of: own.address)?.name else {
+            let problem = AgentProblem(
+                "this host no longer has its address \(own.address)",
+                remedy: "Give it that address again, or change `nodes` and apply the file", kind: .address)
+            return finish(.address, problem)
+        }
+        finish(.address, nil)
+        guard configuration.interface == nil, name != driver.machine.configuration.interface else { return }
+        AgentLog()(.info, "\(own.address) is on \(name) now; engines use that interface from their next start on")
+        driver.give(.interfaceChanged(name))
+    }
+
+    private func checkSpace() {
+        let directory = configuration.stateDirectory
+        queue.run({ () throws(UVError) in try StateDisk(stateDirectory: directory).maintain() }) { [weak self] result in
+            var lack: String?
+            switch result {
+            case .success((let space, let deleted)):
+                for path in deleted { AgentLog()(.warning, "the disk has little space, so \(path) was deleted") }
+                if space.isLow {
+                    lack = space.lacksFiles ? "few inodes are free" : "less than \(space.wantedBytes >> 20) MiB is free"
+                }
+            // `DiskMonitor` tells the other errors of this directory.
+            case .failure(let error): lack = ["ENOSPC", "EDQUOT"].contains(error.name) ? error.message : nil
+            }
+            self?.finish(
+                .space,
+                lack.map {
+                    AgentProblem(
+                        "the disk of \(directory) has little space: \($0)",
+                        remedy: "Free space there. The agent deletes old engine logs, and new output may be lost",
+                        kind: .diskSpace)
+                })
+        }
+    }
+
+    private func checkWeights() {
+        guard let path = driver.machine.allowedModelPath else { return finish(.weights, nil) }
+        weights.check(path) { [weak self] gap in
+            self?.finish(.weights, gap.map(AgentProblem.init(weights:)))
+        }
+    }
+
+    private func finish(_ subject: AgentNotes.Subject, _ problem: AgentProblem?) {
+        running.remove(subject)
+        notes.set(subject, problem.map { [.trouble($0)] } ?? [])
+    }
+}
