@@ -22,9 +22,10 @@ import sys
 import threading
 import time
 
-from faults import FAULTS, AgentEnded, Refused
+from faults import FAULTS, STALL, AgentEnded, Refused
 from history import Round
 from lab import LabError, isolate
+from lab.service import ADDRESS
 from machines import FAKETIME, Engine, Machines
 from observer import Watch
 from summary import summary
@@ -98,6 +99,9 @@ class Test(Watch):
                 return [self.random.choice(spares)] if spares else []
             case "holder":
                 return [self.cluster[self.random.choice(sorted(nodes_of(engines)))]]
+            case "address":
+                ip = self.cluster.network.ip
+                return [node for node in nodes if ip(node.number, "address", "show", "to", ADDRESS)][:1]
             case "two":
                 return self.random.sample(nodes, 2)
             case "most":
@@ -125,7 +129,7 @@ class Test(Watch):
                    if any(rank["node"] in names for rank in group["ranks"])}
         if any(group["name"] in hit and group["role"] == "decode" for group in plan["groups"]):
             hit |= {group["name"] for group in plan["groups"] if group["role"] == "prefill"}
-        return frozenset(hit if fault.target == "engine" else hit | {"router"})
+        return frozenset(hit if fault.target == "engine" else hit | {"router", "router-1"})
 
     def draw_faults(self, first, engines):
         """(fault, target) for one or two faults, which share no node."""
@@ -264,7 +268,7 @@ def main():
     drawn = random.Random(options.seed)
     skews = [drawn.randint(-options.skew, options.skew) for _ in range(options.nodes)]
     clocks = f"ahead by {', '.join(f'{skew} s' for skew in skews)}" if FAKETIME else "equal, since there is no faketime"
-    with Machines(options.profile, skews) as cluster:
+    with Machines(options.profile, skews, can_stall=(options.only or "") in STALL) as cluster:
         print(f"seed {options.seed}, clocks {clocks}; logs in {cluster.directory}", flush=True)
         test = Test(cluster, options)
         with test.client:

@@ -6,6 +6,7 @@ not be done raises `Refused`: that is a problem where nothing else went on, and 
 """
 
 import concurrent.futures
+import contextlib
 import json
 import os
 import pathlib
@@ -13,14 +14,15 @@ import signal
 import subprocess
 import time
 
-from lab import poll
+from lab import hosts, poll, run
+from lab.service import ADDRESS, PORT
 
 # If the disk cannot be written, the agent ends with exit code 6 (Deploy/Guide/failures.md), and its log contains the
 # system's error name.
-STORAGE_EXIT, FULL, READ_ONLY = 6, "ENOSPC", "EROFS"
+STORAGE_EXIT, READ_ONLY = 6, "EROFS"
 ORDER_SECONDS = 60
 # Enough orders to fill the rest of the log's last page and more.
-FILLING_ORDERS = 100
+FILLING_ORDERS = 40
 # TimeoutStopSec and RestartSec of the systemd unit.
 STOP_SECONDS, RESTART_SECONDS = 20, 2
 CLOCK_JUMPS = (-3600, -30, 30, 3600)
@@ -137,24 +139,18 @@ def upgrade_agents(test, nodes):
 # Disks
 
 def fill_disk(test, nodes):
-    """Fills the disk and lets the cluster agree on something until the agent there has to write: it
-    ends, and does so again when its supervisor starts it."""
+    """Fills the disk, and has the cluster agree on orders. The agent goes on with its reserve, also after a restart."""
     for node in nodes:
-        told = node.log.stat().st_size
         for number in range(FILLING_ORDERS):
-            # The disk is filled again each time, because rotated or compacted files free some space.
-            node.fill_disk()
-            if poll(node.has_ended, 0.1, 0.02):
-                break
-            try:
-                order(test, "uncordon" if number % 2 else "cordon", node.name,
-                      seconds=3)
-            except Refused:
-                pass
-        else:
-            raise Refused(f"the agent of {node} goes on with a full disk")
-        ended_of_its_disk(node, told, FULL)
-        cannot_start(node, FULL)
+            # The disk is filled again each time, because deleted logs free some space.
+            node.disk.fill()
+            order(test, "uncordon" if number % 2 else "cordon", node.name)
+        if node.has_ended():
+            raise AgentEnded(f"the agent of {node} has ended with a full disk")
+        node.end()
+        supervise(node)
+        if not poll(lambda: any(note["trouble"] == "disk-space" for note in node.status().get("notes", [])), 30, 0.5):
+            raise Refused(f"{node} does not tell its full disk")
 
 
 def cannot_start(node, words):
@@ -177,23 +173,36 @@ def come_up_read_only(test, nodes):
     agent ends at its start, and says why."""
     for node in nodes:
         node.power_off()
-        node.set_disk_writable(False)
+        node.disk.set_writable(False)
         cannot_start(node, READ_ONLY)
 
 
 def set_writable(test, nodes):
     for node in nodes:
-        node.set_disk_writable(True)
+        node.disk.set_writable(True)
         supervise(node)
 
 
 def free_disk(test, nodes):
     for node in nodes:
-        node.free_disk()
-        # If an agent ended for another reason, the check of all agents reports it.
-        if node.agent.poll() == STORAGE_EXIT:
-            supervise(node)
+        node.disk.free()
     uncordon(test, nodes)
+
+
+# Hosts
+
+def trouble(make):
+    """The beginning and the end of a fault that lasts as long as the block of `make(node)`."""
+    blocks = {}
+
+    def begin(test, nodes):
+        blocks[nodes[0]] = contextlib.ExitStack()
+        blocks[nodes[0]].enter_context(make(nodes[0]))
+    return begin, lambda test, nodes: blocks.pop(nodes[0]).close()
+
+
+def on_hosts(*command):
+    return lambda test, nodes: [run(*node.inside(*command)) for node in nodes]
 
 
 # Clocks
@@ -201,12 +210,12 @@ def free_disk(test, nodes):
 def move_clocks(test, nodes):
     jump = test.random.choice(CLOCK_JUMPS)
     for node in nodes:
-        node.set_clock(jump)
+        node.clock.set(jump)
 
 
 def set_clocks_back(test, nodes):
     for node in nodes:
-        node.set_clock(0)
+        node.clock.set(0)
 
 
 # Orders
@@ -324,6 +333,7 @@ def drill_freeze_agent(test, nodes):
         order(test, "drill", "freeze-agent", node.name, "--for", "5", "--yes")
 
 
+STALL = "a disk stalls"
 CONTROL = {"disturbs": "nothing", "fails": False}
 ENGINE = {"target": "engine", "causes": FAILED}
 FAULTS = [
@@ -342,6 +352,17 @@ FAULTS = [
     Fault("a clock jumps", (2, 10), move_clocks, set_clocks_back, moves_clock=True, **CONTROL),
     Fault("the leader's clock jumps", (2, 10), move_clocks, set_clocks_back, target="leader",
           moves_clock=True, **CONTROL),
+    # Hosts
+    Fault(STALL, (5, 20), *trouble(lambda node: node.disk.stalled()), target="address", **CONTROL),
+    Fault("the weights hang", (5, 25), *trouble(lambda node: hosts.hung(node.cluster.weights)), target="all",
+          **CONTROL),
+    Fault("all firewalls are reloaded", (0, 2), on_hosts("nft", "flush", "ruleset"), target="all", disturbs="nothing"),
+    Fault("a firewall closes the address", (5, 30),
+          *trouble(lambda node: hosts.filtered(node, f"tcp dport {PORT} drop")), target="address", disturbs="nothing"),
+    Fault("the address is removed", (0, 2), on_hosts("ip", "address", "flush", "to", ADDRESS), target="address",
+          disturbs="nothing"),
+    Fault("a node gets another interface", (2, 10), *trouble(hosts.bonded), disturbs="nothing"),
+    Fault("a node gets another address", (5, 30), *trouble(hosts.renumbered)),
     # Engines
     Fault("an engine is killed", (0, 0), on_engine(signal.SIGKILL), names=True, **ENGINE),
     Fault("an engine is frozen", (8, 20), on_engine(signal.SIGSTOP), on_engine(signal.SIGCONT),

@@ -215,7 +215,7 @@ class History:
         last = bisect.bisect_right(self.scans, ended + 1, key=lambda scan: scan[0])
         placements = {
             tuple(sorted({(f"{engine.group} {engine.shard.rpartition('.')[2]}", engine.node)
-                          for engine in engines if engine.group != "router"}))
+                          for engine in engines if not engine.group.startswith("router")}))
             for _, engines in self.scans[first:last]}
         placement = placements.pop() if len(placements) == 1 else ()
         return placement if len(dict(placement)) == len(placement) else None

@@ -19,8 +19,7 @@ class Watch:
         self.cluster = cluster
         self.history = History()
         self.stopped = threading.Event()
-        # The observer corrects the URL, because the router moves with its node.
-        self.client = Client(f"http://{cluster[1].address}:6688", users=1, pause=0.1, timeout=10)
+        self.client = Client(f"http://{cluster.settings['endpoint']}", users=1, pause=0.1, timeout=10)
         self.history.requests = self.client.chats
         # The numbers of the nodes that a fault affects now.
         self.struck = set()
@@ -33,7 +32,6 @@ class Watch:
         """Writes down what can be seen, twice a second, until `stopped`."""
         while not self.stopped.wait(0.5):
             self.history.saw_engines(time.monotonic(), self.cluster.engines())
-            best = None
             for node in self.cluster.nodes:
                 status = node.status()
                 if not status:
@@ -42,10 +40,6 @@ class Watch:
                 if (status["epoch"] not in self.history.plans.known
                         and (plan := node.document("plan"))):
                     self.history.saw_plan(node.name, plan)
-                if status["quorum"]["ok"] and status["routers"]:
-                    best = status["routers"][0]["url"]
-            if best:
-                self.client.url = best
 
     def compare_agents(self):
         """Reads what every agent has of plan, events and restarts; the restarts that are new."""

@@ -15,6 +15,7 @@ import unittest
 import urllib.parse
 
 from lab import ROOT, Client, Question, ask, isolate, run, wait_for, write
+from lab.hosts import Disk
 from lab.layouts import MIXED
 from lab.testcase import ClusterTest
 
@@ -179,6 +180,7 @@ class Prometheus(ClusterTest):
         self.cluster.settings["overrides"] = {"environment": {"GLM_REHEARSAL_TOKEN_SECONDS": 0.15}}
         # Probes of engines must not use the proxy. Nothing listens there.
         self.cluster.environment["http_proxy"] = "http://127.0.0.1:9"
+        disk = Disk(self.cluster[5])
         self.form()
         prometheus = self.start_prometheus()
         wait_for("all nodes", lambda: len(self.query("count_over_time(glm_agent_ready[1m]) > 3") or []) == self.count)
@@ -189,6 +191,9 @@ class Prometheus(ClusterTest):
             self.glm("pause", "--for", "1h")
         self.glm("resume")
         wait_for("the end of the pause", lambda: self.query('ALERTS{alertname="GlmPaused"}') == [])
+        with self.raises("GlmHostTrouble", node="node-5", kind="disk-space"):
+            disk.fill()
+        disk.free()
         with self.raises("GlmDieUnhealthy", node="node-5"):
             run(ROOT / "Tests/Support/PretendNode/make-root", self.directory / "root", "alarm=5")
             self.cluster[5].end()

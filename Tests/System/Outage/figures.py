@@ -8,7 +8,7 @@ from lab import LabError
 from lab.layouts import LAYOUTS
 
 FIGURES = ["silence", "harm", "untold", "alarm", "failed", "loads", "groups"]
-SETTINGS = ["layout", "spares", "tiny", "settings", "router", "scripts", "engines", "users", "words", "pass",
+SETTINGS = ["layout", "spares", "tiny", "settings", "router", "scripts", "server", "engines", "users", "words", "pass",
             "token", "load", "steps", "known_failure"]
 # A problem is over if it has not been seen for so long.
 CALM_SECONDS = 8

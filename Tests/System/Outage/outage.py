@@ -25,6 +25,7 @@ from lab.network import isolated
 from lab.service import Service
 from lab.steps import Steps
 from scripts import ScriptService, ScriptSteps
+from servers import ServerSteps
 
 SCENARIOS = pathlib.Path(__file__).resolve().with_name("scenarios.ini")
 # The exit codes of one scenario.
@@ -105,6 +106,9 @@ def measure(service, steps, scenario):
 def judge(scenario, engine, keeps_logs):
     """Runs one scenario and prints its result. Returns the exit code."""
     make_service, make_steps = (ScriptService, ScriptSteps) if scenario.getboolean("scripts") else (Service, Steps)
+    equipment = []
+    if "server" in scenario:
+        make_steps, equipment = ServerSteps, [scenario["server"]]
     try:
         # A mistake in the scenario must not cost a load.
         make_steps.parse(scenario["steps"])
@@ -115,7 +119,7 @@ def judge(scenario, engine, keeps_logs):
                 scenario.getint("spares"), scenario.getboolean("tiny"), **json.loads(scenario["settings"])) as service:
             service.keeps_logs = keeps_logs
             try:
-                figures, goals = measure(service, make_steps(service), scenario)
+                figures, goals = measure(service, make_steps(service, *equipment), scenario)
             finally:
                 told = [service.glm(command, check=False).stdout for command in ("status", "why", "events")]
                 (service.directory / "told.txt").write_text("\n".join(told))

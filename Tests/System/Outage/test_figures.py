@@ -9,6 +9,7 @@ from figures import goals_of, missed, seen_by_client
 from lab import Chat, LabError, Question
 from lab.client import read_stream
 from lab.steps import Steps
+from servers import ServerSteps
 from outage import SCENARIOS
 
 
@@ -58,7 +59,7 @@ class Judge(unittest.TestCase):
         file.read_string(SCENARIOS.read_text())
         for name in file.sections():
             self.assertLessEqual(set(file[name].get("known_failure", "").split()), set(goals_of(file[name], 12)), name)
-            Steps.parse(file[name]["steps"])
+            (ServerSteps if "server" in file[name] else Steps).parse(file[name]["steps"])
 
 
 if __name__ == "__main__":
