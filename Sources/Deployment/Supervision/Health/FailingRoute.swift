@@ -13,8 +13,11 @@ struct FailingRoute {
     /// Nil while other routes may still show which side is to blame.
     var blame: Blame? {
         if episode.last.isDirect { return episode.last.blame }
-        let returned = canary.sides(of: route).filter { $0.engine.silentNode != nil }
-        if returned.count == 1 { return Blame(returned[0].engine.shard, .alone) }
+        // A node that was silent explains the failure only if nothing speaks against the partner.
+        let doubtful = canary.sides(of: route).map(\.engine).filter {
+            $0.silentNode != nil || $0.failsProbe || otherTests(of: $0.shard).contains(where: \.results.isFailing)
+        }
+        if doubtful.count == 1, doubtful[0].silentNode != nil { return Blame(doubtful[0].shard, .alone) }
         if let prefill = route.prefill { return blameInPair(prefill: prefill) }
         if route.isEntry {
             // A router also fails when its engines do, so they must have passed since.

@@ -291,6 +291,16 @@ private let mixed = ["mixed-0", "mixed-1"]
         #expect(bench.analysis.warnings.map(\.text).first?.contains("usually 2.9") == true)
     }
 
+    @Test func `a prefill group whose node was silent gets no bad time for a decode group that fails with all`() {
+        var bench = CanaryBench(["prefill-0", "prefill-1", "decode-0"])
+        bench.run(60)
+        bench.set("decode-0", .frozen)
+        bench.engines[0].silentNode = NodeID("n1")
+        bench.forget()
+        bench.run(25)
+        #expect(bench.badTime(of: "prefill-0") == .zero && bench.badTime(of: "decode-0") > .zero)
+    }
+
     @Test func `a healthy engine gets one test for each route in each interval`() {
         var bench = serving(three)
         let before = bench.calls.count
