@@ -15,6 +15,14 @@ struct ShimRequest: Codable, Equatable {
     enum CodingKeys: String, SparseKey { case stopWithinMilliseconds, takesAddress }
 }
 
+extension ShimRequest {
+    /// Nil if the line asks for nothing.
+    init?(line: String) {
+        guard let request = try? Self(json: JSONValue(parsing: line)), request != Self() else { return nil }
+        self = request
+    }
+}
+
 /// Accepts connections from agents.
 final class ShimServer {
     static let lineLimitBytes = 64 * 1024
@@ -80,7 +88,7 @@ final class ShimServer {
 
     private func received(_ bytes: [UInt8], from client: Client) {
         for line in client.lines.append(bytes) {
-            guard let request = try? ShimRequest(json: JSONValue(parsing: line)), request != ShimRequest() else {
+            guard let request = ShimRequest(line: line) else {
                 complain("a client sent something else than a request")
                 return drop(client)
             }

@@ -78,11 +78,18 @@ func occupy(_ path: String) throws {
 /// Writes until the disk is full. The test uses a small disk, so this is fast.
 func fill(_ directory: String) throws {
     let ballast = "\(directory)/ballast"
+    let writesOnReserve: UInt64 = 1000
     var confirmed: UInt64 = 0
     try withExtendedLifetime(Writer("\(directory)/state")) { writer in
         try occupy(ballast)
         var failure: StorageError?
         while failure == nil, writer.count < 100_000 {
+            // The reserve carries the first writes. Then another program gets that space too.
+            if writer.count >= writesOnReserve {
+                let log = try OpenFile("\(directory)/state/log", .append)
+                try log.truncate(toBytes: log.length())
+                try occupy(ballast)
+            }
             var isAnswered = false
             writer.write { result in
                 isAnswered = true
@@ -93,7 +100,7 @@ func fill(_ directory: String) throws {
             }
             guard writer.loop.run(within: .seconds(10), until: { isAnswered }) else { exit(72) }
         }
-        guard case .failed(let error) = failure, error.name == "ENOSPC" else { exit(73) }
+        guard case .failed(let error) = failure, error.name == "ENOSPC", confirmed >= writesOnReserve else { exit(73) }
         // The disk has space again, but its content is uncertain. So this store must write nothing more.
         try Files.remove(ballast)
         writer.write { result in

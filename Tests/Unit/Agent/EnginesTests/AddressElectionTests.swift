@@ -145,7 +145,7 @@ struct AddressElectionTests {
         #expect(segment.run(milliseconds: 1500) == [[1], [], [0]])
     }
 
-    @Test(arguments: [(1, [1]), (4, [0])])
+    @Test(arguments: [(1, [1]), (5, [0])])
     func `a ready holder yields only to a standby that stays chosen`(repeats: Int, holders: [Int]) {
         var segment = settled()
         for _ in 0..<repeats {

@@ -67,7 +67,7 @@ extension EnginesTests {
 
         @Test(arguments: ["{}", "[]", #"{"stop":{}}"#, #"{"stop_within_milliseconds":-1}"#])
         func `an invalid request to the shim is refused`(text: String) throws {
-            #expect(throws: JSONMismatch.self) { try ShimRequest(json: JSONValue(parsing: text)) }
+            #expect(ShimRequest(line: text) == nil)
         }
 
         @Test func `only one process can claim a shard directory`() throws {

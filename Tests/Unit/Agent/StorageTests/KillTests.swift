@@ -110,7 +110,7 @@ import Testing
     }
 
     @Test(.enabled(if: geteuid() == 0, "a small disk is mounted"))
-    func `on a full disk the store reports an error and keeps all confirmed data`() throws {
+    func `on a full disk the store uses its reserve, then reports an error and keeps all confirmed data`() throws {
         try withDirectory { directory in
             let loop = try Loop()
             var end: ChildExit?
