@@ -259,7 +259,7 @@ public final class Agent {
         guard driver.loop.now >= fileCheckDue else { return }
         fileCheckDue = driver.loop.now + Self.fileCheckInterval
         disk.check { [weak self] in self?.fail($0) }
-        hostWatch.update()
+        do throws(AgentError) { try hostWatch.update() } catch { return fail(error) }
         peers.transport?.hasOwnAddress = hostWatch.hasOwnAddress
         if state.running.contains(where: { $0.has(own.node) }) { questions.tuner.renew(at: driver.loop.now) }
         control.restoreSocket(for: self)

@@ -7,6 +7,7 @@ import ClusterState
 import Doctor
 import Engines
 import EventLoop
+import Glibc
 import Host
 import Node
 import WireProtocol
@@ -24,6 +25,7 @@ final class HostWatch {
     private let isAddressOnInterface: Bool
     /// False while no interface has the address of this node.
     private(set) var hasOwnAddress = true
+    private var lackedDescriptors = false
     private var due = Instant.zero
     /// The checks that are under way. One that hangs must not delay the others.
     private var running: Set<AgentNotes.Subject> = []
@@ -39,9 +41,11 @@ final class HostWatch {
     }
 
     /// Call this every few seconds.
-    func update() {
+    /// - Throws: an error if the agent must end.
+    func update() throws(AgentError) {
         guard driver.loop.now >= due else { return }
         due = driver.loop.now + Self.interval
+        try checkDescriptors()
         readInterface()
         if running.insert(.space).inserted { checkSpace() }
         if running.insert(.weights).inserted { checkWeights() }
@@ -62,6 +66,21 @@ final class HostWatch {
         guard configuration.interface == nil, name != driver.machine.configuration.interface else { return }
         AgentLog()(.info, "\(own.address) is on \(name) now; engines use that interface from their next start on")
         driver.give(.interfaceChanged(name))
+    }
+
+    /// Without descriptors, each probe and each test of this agent fails, and would count against a sound engine.
+    private func checkDescriptors() throws(AgentError) {
+        do throws(UVError) {
+            _ = try OpenFile("/dev/null", .read)
+            lackedDescriptors = false
+        } catch {
+            let isLack = [-EMFILE, -ENFILE].contains(error.code)
+            defer { lackedDescriptors = isLack }
+            guard isLack, lackedDescriptors else { return }
+            throw AgentError(
+                "the agent cannot watch its engines: \(error.message). They continue to run.",
+                remedy: "Raise the limit of open files, or find the program that uses them up")
+        }
     }
 
     private func checkSpace() {
@@ -91,7 +110,11 @@ final class HostWatch {
     private func checkWeights() {
         guard let path = driver.machine.allowedModelPath else { return finish(.weights, nil) }
         weights.check(path) { [weak self] gap in
-            self?.finish(.weights, gap.map(AgentProblem.init(weights:)))
+            if let gap, gap.kind == .refused {
+                self?.finish(.weights, AgentProblem(gap.detail, remedy: "Raise the limit of processes for the agent"))
+            } else {
+                self?.finish(.weights, gap.map(AgentProblem.init(weights:)))
+            }
         }
     }
 

@@ -102,6 +102,10 @@ class ServerSteps(Steps):
         if variable not in pathlib.Path(f"/proc/{self.service.find(target)[1]}/environ").read_text().split("\0"):
             raise LabError(f"{target} runs without {variable}")
 
+    def limit_files(self, target):
+        run("prlimit", "--pid", self._node(target).agent.pid, "--nofile=10:")
+        self.service.apart.append(self._struck)
+
     def set_clocks(self, seconds):
         self._clock.set(int(seconds))
 
