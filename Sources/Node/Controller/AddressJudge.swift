@@ -61,6 +61,8 @@ struct AddressJudge: Sendable {
         if failsNow || facts.doesHolderFailTests || isStale, !facts.isPaused {
             verdict.successor = standbys.first { reached.contains($0) && failedAt[$0] == nil }
         }
+        // Without a node that does better, the fault may hit only the witnesses.
+        if facts.doUsersGetTokens, !standbys.isEmpty, verdict.avoided == standbys { verdict.failure = nil }
         return verdict
     }
 

@@ -12,7 +12,7 @@ extension StatusReport {
     var rankedNotes: [ClusterStatus.Note] {
         let all = notes.map { note in
             var shown = ClusterStatus.Note(severity: note.severity, nodes: note.reporters.map(\.name), text: note.text)
-            if case .reported(.trouble(let problem), _) = note { shown.trouble = problem.kind?.rawValue }
+            shown.trouble = note.trouble?.rawValue
             if case .reported(let reported, _) = note, mayComeFromClients(reported) {
                 shown.severity = .info
                 shown.text = Self.cancelledTransfersText
@@ -50,6 +50,14 @@ extension StatusNote {
             .warning
         case .gate(_, .risk, _): .warning
         case .unagreed, .gate: .info
+        }
+    }
+
+    fileprivate var trouble: AgentProblem.Kind? {
+        switch self {
+        case .reported(.trouble(let problem), _): problem.kind
+        case .cannotHoldAddress, .unreachedRouter: .address
+        default: nil
         }
     }
 

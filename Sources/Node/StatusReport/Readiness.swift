@@ -18,6 +18,7 @@ enum NotReady: Hashable {
     case group(ClusterStatus.Group, isRoleDown: Bool)
     case router(ClusterStatus.Group, isOnlyRouter: Bool)
     case addressUnheld([AddressReport])
+    case addressShared(by: [NodeID])
     case address(AddressVerdict)
     /// The text is ``ClusterStatus/Group/unverified``.
     case unverified(String)
@@ -71,6 +72,8 @@ extension StatusReport {
     /// Without a ready router, the reasons of the routers say enough.
     var addressReason: NotReady? {
         if isAddressUnheld { return .addressUnheld(addressReports) }
+        let holders = addressReports.filter(\.state.isHeld).map(\.node).uniqued
+        if holders.count > 1, leaderView.address != nil { return .addressShared(by: holders) }
         guard let verdict = leaderView.address, verdict.answers != .yes, !readyRouters.isEmpty else { return nil }
         return .address(verdict)
     }

@@ -45,7 +45,8 @@ struct StatusReport: NodePart {
         }
 
         let answers = serving(judge)
-        let unverified = answers == true ? unverified(engines) ?? leaderView.address?.problem : nil
+        let unverified =
+            answers == true ? unverified(engines) ?? leaderView.address?.problem ?? addressReason?.text : nil
         return ClusterStatus(
             node: local.name, cluster: configuration.cluster,
             version: configuration.version, page: agent.page, term: consensus.term.value,

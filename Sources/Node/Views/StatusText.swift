@@ -27,6 +27,8 @@ extension NotReady {
             "\(isOnly ? "the router" : router.name) is \(router.stateText)"
         case .address(let verdict):
             (verdict.problem ?? "") + (verdict.successor.map { "; the address moves to \($0)" } ?? "")
+        case .addressShared(let nodes):
+            "\(nodes.names) all hold the address of `endpoint`; let ARP pass between them"
         case .addressUnheld(let reports):
             (["no node holds the address of `endpoint`"] + reports.compactMap(\.problem).uniqued)
                 .joined(separator: "; ")
@@ -45,7 +47,7 @@ extension AddressVerdict {
             let last = lastHolder.map { "; \($0.node) held it last" } ?? ""
             return "no agent watches the router that has the address of `endpoint`\(last)"
         }
-        return passes ? nil : "no other node has reached the address of `endpoint` yet"
+        return passes ? nil : "no other node has reached the address of `endpoint` yet; a firewall must let them"
     }
 }
 

@@ -91,6 +91,7 @@ private struct Bench {
         bench.place(on: standby, standby: holder, failingFor: [holder, third])
         let verdict = bench.pass(seconds: 290)
         #expect(verdict.successor == nil && verdict.avoided == [holder])
+        #expect(verdict.answers == (hasUsers ? .unknown : .no))
         #expect(bench.pass(seconds: 20).successor == (hasUsers ? nil : holder))
     }
 

@@ -75,6 +75,8 @@ struct AddressElection {
     /// The best standby that was heard recently.
     private var rival: (candidate: AddressCandidate, at: Instant)?
     private var outrankedSince: Instant?
+    /// The first and the last of the recent claims of a worse node against this holder.
+    private var dispute: ClosedRange<Instant>?
     private var chosenUntil = Instant.zero
 
     init(_ own: AddressCandidate, at now: Instant, holds: Bool = false) {
@@ -110,7 +112,7 @@ struct AddressElection {
         switch message {
         case .claim(let other) where other.mac != own.mac:
             if rival?.candidate.mac == other.mac { rival = nil }
-            if state == .held, other < own { return [] }
+            if state == .held, other < own, !isUnheard(by: other, at: now) { return [] }
             let actions = state == .held ? resign(at: now) : []
             claim = (other.mac, now)
             isTaken(.standby)
@@ -135,6 +137,13 @@ struct AddressElection {
     /// Whether another node would take the address now.
     func hasStandby(at now: Instant) -> Bool {
         rival(at: now).map { $0.fitness >= .alive } ?? false
+    }
+
+    /// A node that keeps claiming the address does not hear this one. Two holders break each other's connections.
+    private mutating func isUnheard(by other: AddressCandidate, at now: Instant) -> Bool {
+        let since = dispute.flatMap { now - $0.upperBound <= Self.memory ? $0.lowerBound : nil } ?? now
+        dispute = since...now
+        return other.fitness == own.fitness && now - since >= Self.lifetime
     }
 
     private mutating func isTaken(_ new: AddressState) {

@@ -13,6 +13,7 @@ private struct Segment {
         /// Nil if no shim runs.
         var election: AddressElection?
         var isPaused = false
+        var isDeaf = false
         /// Until when its kernel has the address.
         var leaseEnd = Instant.zero
         /// Hosts hear each other if they are on the same side.
@@ -64,7 +65,7 @@ private struct Segment {
         for (from, to, message) in sent {
             for index in hosts.indices
             where index != from && index == to ?? index && hosts[index].side == hosts[from].side {
-                guard Int.random(in: 0..<100, using: &random) >= lossPercent else { continue }
+                guard Int.random(in: 0..<100, using: &random) >= lossPercent, !hosts[index].isDeaf else { continue }
                 if case .question = message, holders.contains(index) {
                     packets.append((index, from, .answer(hosts[index].mac)))
                 }
@@ -154,6 +155,13 @@ struct AddressElectionTests {
             segment.run(milliseconds: 2000)
         }
         #expect(segment.run(milliseconds: 10_000) == [holders])
+    }
+
+    @Test func `a standby that hears nothing becomes the only holder`() {
+        var segment = settled()
+        segment.hosts[0].isDeaf = true
+        segment.run(milliseconds: 5000)
+        #expect(segment.run(milliseconds: 10_000) == [[0]])
     }
 
     @Test func `a router that returns does not take the address back`() {
