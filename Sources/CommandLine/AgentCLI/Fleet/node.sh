@@ -264,7 +264,7 @@ activate() {
 remove_state() (
     cd "$1" 2>/dev/null || exit 0
     rm -rf --one-file-system shards/{mixed,prefill,decode,router,store}*.g[0-9]*.r[0-9]* compile-cache/since-[0-9]*
-    rm -f consensus{,.set-aside-*}/{identity,lock,log} starts.json host-tuning.json firewall.nft
+    rm -f consensus{,.set-aside-*}/{identity,lock,log} reserve starts.json host-tuning.json firewall.nft
     rmdir consensus{,.set-aside-*} shards compile-cache 2>/dev/null || true
 )
 
