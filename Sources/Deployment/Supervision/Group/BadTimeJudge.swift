@@ -35,6 +35,8 @@ struct BadTimeJudge: Hashable, Sendable {
             // Before its short doubt, the group has counted as serving.
             let start = silentSince.notBefore(judgedAt.earlier(by: round.policy.doubtLimit))
             count(start...round.now, limit: round.silenceLimit, at: round.now)
+            // Perhaps only the agent is silent. Without earlier bad time, `AbsenceJudge` awaits the open probe.
+            if case .nodeAbsent(_, .probing) = decision.reason, let badSince, badSince >= silentSince { return nil }
             return round.waits(until: round.now + badTime.remaining) ? nil : EndCause(.nodeLost(lost.place))
         }
         noteAnswers(decision, view.health)

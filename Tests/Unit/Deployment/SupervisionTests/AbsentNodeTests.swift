@@ -105,6 +105,18 @@ import Testing
         #expect(group.decide(after: .seconds(4)).probesMaster)
     }
 
+    @Test func `a first silence ends no generation before the leader's probe has a result`() {
+        var policy = GroupDriver.policy
+        policy.probeLimit = .seconds(300)
+        var group = GroupDriver.serving()
+        group.changeLeader(to: policy)
+        group.lose(0)
+        let ends = (0..<200).compactMap { _ in group.decide(after: .seconds(1)).end }
+        #expect(ends.isEmpty)
+        group.engineAnswers(.unreachable("no route"))
+        #expect(group.decide().end != nil)
+    }
+
     @Test func `the leader repeats its probe before the last answer is too old`() {
         var policy = GroupDriver.policy
         policy.stableView = .seconds(2)
