@@ -22,7 +22,7 @@ from lab.service import ADDRESS, PORT
 STORAGE_EXIT, READ_ONLY = 6, "EROFS"
 ORDER_SECONDS = 60
 # Enough orders to fill the rest of the log's last page and more.
-FILLING_ORDERS = 40
+FILLING_ORDERS = 100
 # TimeoutStopSec and RestartSec of the systemd unit.
 STOP_SECONDS, RESTART_SECONDS = 20, 2
 CLOCK_JUMPS = (-3600, -30, 30, 3600)
