@@ -56,10 +56,10 @@ extension EnginesTests {
             let bench = try Workbench()
             #expect(start(bench))
             bench.host.close()
-            // A running shim would write its record again.
+            // A running shim would write its record again. A stopped one still finishes the write that it has begun.
             let shim = try #require(bench.shim)
             shim.send(signal: SIGSTOP)
-            try Files.removeTree("\(bench.state)/shards")
+            #expect(bench.run { (try? Files.removeTree("\(bench.state)/shards")) != nil })
             let found = OwnProcesses.find(stateDirectory: bench.state)
             shim.send(signal: SIGCONT)
             #expect(found.processes.isEmpty)
@@ -77,7 +77,7 @@ extension EnginesTests {
             bench.host.close()
             let shim = try #require(bench.shim)
             shim.send(signal: SIGKILL)
-            try Files.removeTree("\(bench.state)/shards")
+            #expect(bench.run { (try? Files.removeTree("\(bench.state)/shards")) != nil })
             #expect(bench.run { bench.livingPids.count == 1 }, "what the engine had started stays")
             let left = try #require(OwnProcesses.find(stateDirectory: bench.state).abandoned.first)
             #expect(left.command == "pkill -KILL -s \(shim.processID)")
