@@ -324,6 +324,7 @@ public struct Canary: Hashable, Sendable {
         }
         test.countSteps(answer)
         let late = lateTest(answer, test, generator: generator, at: now)
+        test.request?.hasAwaitedPrefill = answer.awaitsPrefill
         let sides = late.sides
         if sides.count == 2 { askForComparison(&test, without: sides.filter { $0.own != .advances }.map(\.shard)) }
         let failure = late.timeout(of: sides)

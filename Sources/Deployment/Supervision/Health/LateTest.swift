@@ -51,7 +51,12 @@ struct LateTest {
     /// The engines that have not replied. Prefill comes first.
     var sides: [Side] {
         var generatorSide = judge(generator)
-        guard let prefill, answer.prefill.reply == nil else { return [generatorSide] }
+        guard let prefill, answer.prefill.reply == nil else {
+            // The cache may have arrived only a moment ago.
+            let isHandedOver = test.request?.hasAwaitedPrefill == true && generatorSide.evidence == .unexplained
+            if isHandedOver { generatorSide.awaited = .advances }
+            return [generatorSide]
+        }
         var prefillSide = judge(prefill)
         guard answer.generator.reply == nil else { return [prefillSide] }
         generatorSide.awaited = activity(awaitedBy: generatorSide, prefill: prefillSide.own)

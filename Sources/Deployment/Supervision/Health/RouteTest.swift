@@ -19,6 +19,8 @@ struct TestRequest: Hashable, Sendable {
     var calledAt: Instant
     /// Whether another route has the same test. Two routes must not ask each other for ever.
     var isCompared: Bool
+    /// Whether prefill had not replied at the last examination.
+    var hasAwaitedPrefill = false
 }
 
 /// What a leader remembers about one route.

@@ -50,6 +50,19 @@ private let pair = ["prefill-0", "decode-0"]
         #expect(bench.run(60) == [] && bench.report(of: group)?.delay == nil)
     }
 
+    @Test(arguments: [(4, false), (30, true)])
+    func `decode gets time for a test that a slow prefill has just finished`(seconds: Int, isDropped: Bool) {
+        var bench = serving()
+        bench.set("prefill-0", .chunks)
+        bench.set("decode-0", .idle)
+        #expect(bench.run(50) == [])
+        let requests = bench.calls.count
+        bench.set("prefill-0", nil)
+        bench.set("decode-0", .receivesCache)
+        bench.run(seconds)
+        #expect((bench.calls.count > requests) == isDropped)
+    }
+
     @Test(arguments: [.full, .holdsTest, .overflows] as [CanaryBench.Condition], [true, false])
     func `an engine whose users get tokens is saturated, and never ends`(
         wait: CanaryBench.Condition, hasSnapshots: Bool

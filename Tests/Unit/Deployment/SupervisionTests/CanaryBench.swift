@@ -35,6 +35,10 @@ struct CanaryBench {
         case slowNetwork
         /// It is healthy, and computes one long prompt in chunks.
         case chunks
+        /// It is healthy, and has just got the cache of the test.
+        case receivesCache
+        /// It is healthy, and has only the test.
+        case idle
         case rejectsDrafts
         /// Its HTTP server takes connections, and answers nothing.
         case silent
@@ -204,7 +208,7 @@ struct CanaryBench {
                 .awaitsPrefill, .slowNetwork, .holdsTest, .chunks:
                 return (nil, nil)
             case .overflows: return (nil, .refused("HTTP 503"))
-            case .frozenDetokenizer: return (done, nil)
+            case .frozenDetokenizer, .receivesCache: return (done, nil)
             case .cutOff: return (nil, .unreachable("no connection"))
             case .bans(rank): return (.failed("HTTP 500"), .failed("HTTP 500"))
             case .garblesLongPrompts where call.isLong == true: text = "\(text.prefix { $0 != " " }) a b"
@@ -243,6 +247,7 @@ struct CanaryBench {
         case .longPasses(let length):
             (clock, output) = (time - max(time - since, 0) % length, since)
         case .chunks: (rank.held, rank.usedTokens, output) = (0, 9000, since)
+        case .idle, .receivesCache: (rank.held, output) = (1, 0)
         case .holdsTest: rank.running = 1
         case .full, .overflows, .crowded: (rank.running, rank.queued) = (8, 30)
         case .awaitsPrefill: (rank.queued, output) = (30, since)
@@ -253,6 +258,7 @@ struct CanaryBench {
         if shard.group.role == .decode { clock -= clock % max(15 / stepsPerSecond, 1) }
         rank.held += rank.queued
         var work = [.awaitsPrefill, .losesRequests].contains(condition) ? since : clock
+        if [.idle, .receivesCache].contains(condition) { work = 0 }
         if shard.group.role == .prefill, let idleSince = decodeHangsSince {
             (work, output) = (idleSince, idleSince)
         }
