@@ -63,6 +63,14 @@ extension Cluster {
         return cluster
     }
 
+    @Test(arguments: [(Gap.Kind.timedOut, false), (.notInstalled, true)])
+    func `an engine that serves does not show that a hung mount is harmless`(kind: Gap.Kind, isHarmless: Bool) throws {
+        var cluster = try serving(.mixed, nodes: 1)
+        let path = try #require(try cluster.status(0).modelPath)
+        try cluster.survey(0) { $0.weights = .unknown(Gap(kind, path, "")) }
+        #expect(try cluster.machine(0).state.groups.contains { !$0.harmlessErrors.isEmpty } == isHarmless)
+    }
+
     @Test(arguments: [
         (Shape.onePrefill, 4, false, "outage 0", "outage 0"),
         (.onePrefill, 4, true, "fallback 1", "fallback 1"),
