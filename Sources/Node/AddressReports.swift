@@ -16,12 +16,17 @@ struct AddressReport: Hashable {
 extension NodePart {
     /// The address that must answer. Nil without routers, and while the routers change to another address.
     var floatingAddress: Endpoint? {
-        guard let address = state.deployment?.endpoint?.address else { return nil }
-        let routers = state.running.filter { $0.role == .router }
-        let isChanging = routers.contains {
-            (state.deployment(ofRevision: $0.revision) ?? state.deployment)?.endpoint?.address != address
+        guard state.running.contains(where: { $0.role == .router }), !isAddressChanging else { return nil }
+        return state.deployment?.endpoint?.address
+    }
+
+    /// Whether a router still runs without the wanted floating address.
+    var isAddressChanging: Bool {
+        guard let address = state.deployment?.endpoint?.address else { return false }
+        return state.running.contains {
+            $0.role == .router
+                && (state.deployment(ofRevision: $0.revision) ?? state.deployment)?.endpoint?.address != address
         }
-        return routers.isEmpty || isChanging ? nil : address
     }
 
     var readyRouters: [Instance] { state.current.filter { $0.role == .router && summary(of: $0)?.condition == .ready } }

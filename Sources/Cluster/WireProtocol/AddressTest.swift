@@ -43,18 +43,25 @@ public struct AddressVerdict: WireDocument, Hashable, Sendable {
     public var lastHolder: Holder?
     /// Whether an agent reports that holder now.
     public var isHolderKnown = false
+    /// Whether no agent has reported one for longer than a restart takes.
+    public var isHolderOverdue = false
     public var passes = false
     /// Set if the address fails for all of `witnesses`.
     public var failure: String?
     public var witnesses: [NodeID] = []
     /// The node whose router shall take the address.
     public var successor: NodeID?
-    /// The nodes of standby routers that other nodes do not reach, or at which the address has failed recently.
+    /// The nodes at which the address has failed recently.
+    public var failed: [NodeID] = []
+    /// The nodes of standby routers that are among `failed`, or that other nodes do not reach.
     public var avoided: [NodeID] = []
 
     public init() {}
 
     public var holder: NodeID? { isHolderKnown ? lastHolder?.node : nil }
+
+    /// Whether `answers` is unknown only because a report or a first test is on its way.
+    public var isPending: Bool { answers == .unknown && !isHolderOverdue && witnesses.isEmpty }
 
     /// Whether a client reaches a router that an agent keeps current.
     public var answers: Answer {

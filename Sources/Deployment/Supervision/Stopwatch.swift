@@ -27,6 +27,10 @@ public struct TimedWait: Codable, Hashable, Sendable {
         /// A change on trial has served with all its groups.
         case trial
         case firstPlan
+        /// No agent reports a holder of the floating address.
+        case holder
+        /// The floating address has failed on this node, and has left it.
+        case avoided
     }
 
     public let kind: Kind

@@ -24,42 +24,41 @@ struct AddressFacts {
     var isPaused = false
 }
 
-struct AddressJudge: Sendable {
+enum AddressJudge {
     /// An agent that restarts is back within this time, and then updates its router.
     private static let restartTime = Duration.seconds(15)
     /// A move cuts all streams. So a holder without an agent stays this long while its workers are right, and the
     /// address avoids a node at which it has failed for this long.
     private static let patience = Duration.seconds(300)
 
-    private var holderKnownAt: Instant?
-    private var failedAt: [NodeID: Instant] = [:]
-
     /// `last` is the verdict before this one, which may be that of another leader.
-    mutating func judge(_ facts: AddressFacts, after last: AddressVerdict?, at now: Instant) -> AddressVerdict {
+    static func judge(
+        _ facts: AddressFacts, after last: AddressVerdict?, _ stopwatch: inout Stopwatch, at now: Instant
+    ) -> AddressVerdict {
         var verdict = AddressVerdict()
         verdict.isHolderKnown = facts.holder != nil
-        verdict.lastHolder = facts.holder ?? last?.lastHolder.map { Self.compare($0, with: facts) }
-        if holderKnownAt == nil {
-            for node in last?.avoided ?? [] { failedAt[node] = now }
-        }
-        if verdict.isHolderKnown || holderKnownAt == nil { holderKnownAt = now }
-        Self.addResults(of: facts, to: &verdict)
+        verdict.lastHolder = facts.holder ?? last?.lastHolder.map { compare($0, with: facts) }
+        addResults(of: facts, to: &verdict)
 
         let fails = verdict.failure != nil || facts.doesHolderFailTests
-        if let holder = verdict.holder, verdict.answers != .unknown { failedAt[holder] = fails ? now : nil }
+        let tested = verdict.answers == .unknown ? nil : verdict.holder
         // A firewall may admit only the clients. Their streams must not be cut again and again.
-        if fails, facts.doUsersGetTokens { failedAt = failedAt.mapValues { _ in now } }
-        failedAt = failedAt.filter { now - $0.value < Self.patience }
+        let keepsAll = fails && facts.doUsersGetTokens
+        verdict.failed = (last?.failed ?? []).filter {
+            $0 != tested && (keepsAll || stopwatch.elapsed(TimedWait(.avoided, on: $0), at: now) < patience)
+        }
+        if fails, let tested { verdict.failed.append(tested) }
         let standbys = facts.standbys
         let reached = facts.tests.flatMap(\.result.reached)
         let unreached = facts.tests.flatMap(\.result.unreached).filter { !reached.contains($0) }
-        verdict.avoided = standbys.filter { failedAt[$0] != nil || unreached.contains($0) }
+        verdict.avoided = standbys.filter { verdict.failed.contains($0) || unreached.contains($0) }
 
-        let unknownFor = now - (holderKnownAt ?? now)
-        let isStale = unknownFor >= (verdict.lastHolder?.workers == nil ? Self.restartTime : Self.patience)
+        let unknownFor = verdict.isHolderKnown ? .zero : stopwatch.elapsed(TimedWait(.holder), at: now)
+        verdict.isHolderOverdue = unknownFor >= restartTime
+        let isStale = unknownFor >= (verdict.lastHolder?.workers == nil ? restartTime : patience)
         let failsNow = facts.tests.contains { verdict.witnesses.contains($0.witness) && !$0.result.hasJustPassed }
         if failsNow || facts.doesHolderFailTests || isStale, !facts.isPaused {
-            verdict.successor = standbys.first { reached.contains($0) && failedAt[$0] == nil }
+            verdict.successor = standbys.first { reached.contains($0) && !verdict.failed.contains($0) }
         }
         // Without a node that does better, the fault may hit only the witnesses.
         if facts.doUsersGetTokens, !standbys.isEmpty, verdict.avoided == standbys { verdict.failure = nil }

@@ -25,7 +25,6 @@ struct Controller: Sendable {
     private var reconciler = Reconciler()
     private var conditions = Conditions()
     private var canary = CanaryRunner()
-    private var address = AddressJudge()
     private var service = OutageRecorder()
     private var failures = FailureCount()
     private var idle = IdleWatch()
@@ -81,7 +80,7 @@ struct Controller: Sendable {
         gates.examine(for: decision, cluster, conditions: conditions, steps: &steps, using: &generator)
         conditions.update(cluster, decision, seen, observer, gates, steps: &steps)
         failures.update(cluster, seen)
-        let verdict = judgeAddress()
+        let verdict = observer.address
         let record = service.step(cluster, conditions: conditions, address: verdict?.answers ?? .yes)
         if !steps.inFlight.contains(.state), !handover.awaitsNewerLeader(cluster) {
             commit(decision.next, record)
@@ -89,16 +88,6 @@ struct Controller: Sendable {
         if decision.next == nil { publisher.forecast(cluster, seen) }
         publisher.step(cluster, conditions: conditions, withheld: decision.withheld, address: verdict, steps: &steps)
         basis = Basis(self)
-    }
-
-    private mutating func judgeAddress() -> AddressVerdict? {
-        guard cluster.floatingAddress != nil else { return nil }
-        let last = cluster.leaderView.address
-        let verdict = address.judge(AddressFacts(cluster), after: last, at: cluster.now)
-        if let node = verdict.successor, node != last?.successor {
-            steps.log(.warning, "\(node) shall take the address: \(verdict.problem ?? "the holder fails its tests")")
-        }
-        return verdict
     }
 
     /// Proposes at most one transaction. A change by `recordMembers` or `seed` goes first and alone, because `decided`

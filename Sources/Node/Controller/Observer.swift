@@ -19,6 +19,8 @@ struct Observer: Sendable {
     private(set) var tests: [InstanceID: TestReport] = [:]
     /// Since when a better diagnosis is known for the failure of this generation.
     private var diagnosedSince: [InstanceID: Instant] = [:]
+    /// Nil if no floating address must answer.
+    private(set) var address: AddressVerdict?
 
     private var stopwatch = Stopwatch()
     private var hasObserved = false
@@ -49,9 +51,20 @@ struct Observer: Sendable {
             seen.instances[instance.id]?.badTime = groupDecisions[instance.id]?.badTime ?? BadTime()
         }
         observeGroups(reader, gates: gates, into: &seen)
+        address = judgeAddress(cluster, steps: &steps)
         stopwatch.endRound(isInformed: seen.unreported.allSatisfy { seen.absences[$0] != nil })
         lastingWaits = stopwatch.lasting(at: cluster.now)
         return seen
+    }
+
+    private mutating func judgeAddress(_ cluster: ClusterKnowledge, steps: inout StepQueue) -> AddressVerdict? {
+        guard cluster.floatingAddress != nil else { return nil }
+        let last = address ?? cluster.leaderView.address
+        let verdict = AddressJudge.judge(AddressFacts(cluster), after: last, &stopwatch, at: cluster.now)
+        if let node = verdict.successor, node != last?.successor {
+            steps.log(.warning, "\(node) shall take the address: \(verdict.problem ?? "the holder fails its tests")")
+        }
+        return verdict
     }
 
     /// `diagnosedSince` is built anew, so a timer is dropped as soon as its condition ends.

@@ -45,7 +45,9 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     /// Why nothing shows that the answers are right, although all roles run. `serving` is nil then.
     public var unverified: String?
     /// Whether all roles run and nothing speaks against their answers, verified or not.
-    public var takesRequests: Bool { serving == true || unverified != nil }
+    public var takesRequests: Bool {
+        serving ?? (unverified != nil || service.capacity.map(\.serving).min() ?? 0 > 0)
+    }
     public var service = ServiceStatus()
     /// What the loss of one node would cost now. Empty while nothing serves, and while a group loads.
     public var lossCosts: [LossCost] = []

@@ -45,8 +45,9 @@ struct StatusReport: NodePart {
         }
 
         let answers = serving(judge)
-        let unverified =
-            answers == true ? unverified(engines) ?? leaderView.address?.problem ?? addressReason?.text : nil
+        let isPending = answers == true && (leaderView.address?.isPending ?? isAddressChanging)
+        let addressDoubt = isPending ? nil : leaderView.address?.problem ?? addressReason?.text
+        let unverified = answers == true ? unverified(engines) ?? addressDoubt : nil
         return ClusterStatus(
             node: local.name, cluster: configuration.cluster,
             version: configuration.version, page: agent.page, term: consensus.term.value,
@@ -58,7 +59,7 @@ struct StatusReport: NodePart {
             endpointProblem: readyRouters.isEmpty ? nil : addressReason?.text,
             wanted: state.isWanted ? .running : .stopped,
             members: memberStatus, groups: engines, routers: routers,
-            ready: reasons.isEmpty, serving: unverified == nil ? answers : nil,
+            ready: reasons.isEmpty, serving: unverified == nil && !isPending ? answers : nil,
             unverified: unverified, service: serviceStatus(judge, engines),
             lossCosts: leaderView.lossCosts, reasons: reasons.map(\.text),
             notes: rankedNotes, rollout: rollout.map { ClusterStatus.Rollout($0) },

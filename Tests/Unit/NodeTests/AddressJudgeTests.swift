@@ -13,7 +13,7 @@ private let router = ShardID(group: GroupName("router"), generation: Generation(
 
 private struct Bench {
     var facts = AddressFacts()
-    var judge = AddressJudge()
+    private var stopwatch = Stopwatch()
     private var verdict: AddressVerdict?
     private var now = Instant.zero
 
@@ -37,11 +37,16 @@ private struct Bench {
         }
     }
 
+    mutating func elect() {
+        stopwatch = Stopwatch(inherited: stopwatch.lasting(at: now).mapValues { now + (.zero - $0) })
+    }
+
     @discardableResult
     mutating func pass(seconds: Int) -> AddressVerdict {
         for _ in 0..<seconds {
             now = now + .seconds(1)
-            verdict = judge.judge(facts, after: verdict, at: now)
+            verdict = AddressJudge.judge(facts, after: verdict, &stopwatch, at: now)
+            stopwatch.endRound()
         }
         return verdict ?? AddressVerdict()
     }
@@ -91,16 +96,18 @@ private struct Bench {
         bench.place(on: standby, standby: holder, failingFor: [holder, third])
         let verdict = bench.pass(seconds: 290)
         #expect(verdict.successor == nil && verdict.avoided == [holder])
-        #expect(verdict.answers == (hasUsers ? .unknown : .no))
+        #expect(verdict.answers == (hasUsers ? .unknown : .no) && !verdict.isPending)
+        bench.elect()
         #expect(bench.pass(seconds: 20).successor == (hasUsers ? nil : holder))
     }
 
     @Test func `a holder without an agent is unverified, and stays five minutes, also under a new leader`() {
         var bench = Bench()
         bench.facts.holder = nil
-        bench.judge = AddressJudge()
-        let verdict = bench.pass(seconds: 290)
-        #expect(verdict.answers == .unknown && verdict.successor == nil)
+        #expect(bench.pass(seconds: 10).isPending)
+        let verdict = bench.pass(seconds: 280)
+        bench.elect()
+        #expect(verdict.answers == .unknown && !verdict.isPending && verdict.successor == nil)
         #expect(bench.pass(seconds: 20).successor == standby)
     }
 
