@@ -65,7 +65,7 @@ extension Cluster {
 
     @Test(arguments: [(Gap.Kind.timedOut, false), (.notInstalled, true)])
     func `an engine that serves does not show that a hung mount is harmless`(kind: Gap.Kind, isHarmless: Bool) throws {
-        var cluster = try serving(.mixed, nodes: 1)
+        var cluster = try serving(.mixed, nodes: 2)
         let path = try #require(try cluster.status(0).modelPath)
         try cluster.survey(0) { $0.weights = .unknown(Gap(kind, path, "")) }
         #expect(try cluster.machine(0).state.groups.contains { !$0.harmlessErrors.isEmpty } == isHarmless)
