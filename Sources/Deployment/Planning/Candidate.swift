@@ -30,6 +30,10 @@ public struct Candidate: Hashable, Sendable {
     public var isSecondChoice = false
     /// How much speaks against the node. A rank leaves it for a free node with a lower penalty.
     public var penalty = 0
+    /// Set if the node is avoided as soon as its engine ends. It counts only for a group that would take the node.
+    public var penaltyWhenFree: Int?
+    /// False if a router there would demand another API key than the one in force.
+    public var mayRoute = true
 
     /// The penalty of a node on which no engine can start. A suspicion is always lower.
     public static let unfitPenalty = 1_000_000
@@ -48,6 +52,9 @@ public struct Candidate: Hashable, Sendable {
         return changed
     }
 
+    /// The penalty for a group that comes to this node. Nil if the node is not avoided then.
+    var avoidance: Int? { eligibility == .avoided ? penalty : penaltyWhenFree }
+
     /// A node with a lower value is better.
     var preference: (Int, Int, Int) {
         (eligibility == .avoided ? 1 : 0, penalty, isSecondChoice ? 1 : 0)
@@ -59,7 +66,7 @@ public struct Candidate: Hashable, Sendable {
 extension [Candidate] {
     /// These candidates, of which the avoided ones with at least this penalty are unusable.
     public func excluding(fromPenalty limit: Int) -> [Candidate] {
-        map { $0.eligibility == .avoided && $0.penalty >= limit ? $0.with(.unusable) : $0 }
+        map { $0.avoidance ?? .min >= limit ? $0.with(.unusable) : $0 }
     }
 
     /// These candidates with one eligibility replaced by another.

@@ -22,19 +22,25 @@ struct Preemption {
             if isServed, wanted.contains(where: placement.isPlaced), !holdings.handingOver.contains(role) {
                 continue
             }
-            // The role looks for nodes that are not avoided, and then for better ones than it has. Any node is better
-            // than none.
-            let penalty =
-                wanted.filter(placement.isPlaced).compactMap {
-                    placement.holders[$0].compactMap { $0.map { search.candidates[$0].penalty } }.max()
-                }.min() ?? .max
-            let isSuspicion = penalty < Candidate.unfitPenalty
-            if let found = [0, penalty].lazy.compactMap({ [placement] in
-                place(group, in: placement, with: search.excluding(fromPenalty: $0), sparesLoads: isSuspicion)
-            }).first {
+            // One step would leave a better placement to the next plan, which may start from another one.
+            while let found = improve(placement, for: group, among: wanted) {
                 placement = found
+                if search.canStart(group, in: placement) { break }
             }
         }
+    }
+
+    /// The role looks for nodes that are not avoided, and then for better ones than it has. Any node is better than
+    /// none. Each result has a lower penalty.
+    private func improve(_ placement: Placement, for group: Int, among wanted: [Int]) -> Placement? {
+        let penalties = wanted.filter(placement.isPlaced).compactMap {
+            placement.holders[$0].compactMap { $0.flatMap { search.candidates[$0].avoidance } }.max()
+        }
+        let penalty = penalties.min() ?? .max
+        let isSuspicion = penalty < Candidate.unfitPenalty
+        return [0, penalty].lazy.compactMap {
+            place(group, in: placement, with: search.excluding(fromPenalty: $0), sparesLoads: isSuspicion)
+        }.first
     }
 
     /// The placement in which the group has nodes. Only groups whose nodes it takes lose theirs.

@@ -151,13 +151,13 @@ private struct Draft {
         let held = (0..<router.groups).map { index in
             let holding = holdings[Role.router.group(index)]
             let node = holding?.isAssigned == true ? holding?.nodes.first : nil
-            return candidates.firstIndex { $0.node == node && $0.eligibility != .unusable }
+            return candidates.firstIndex { $0.node == node && $0.eligibility != .unusable && $0.mayRoute }
                 .flatMap { collision(on: $0) == nil ? $0 : nil }
         }
         let masters = placement.holders.compactMap { $0.first.flatMap { $0 } }
         let others = (masters + candidates.indices).uniqued.filter { !held.contains($0) }
         var free = others.filter {
-            candidates[$0].eligibility == .eligible && collision(on: $0) == nil
+            candidates[$0].eligibility == .eligible && candidates[$0].mayRoute && collision(on: $0) == nil
         }[...]
         for (index, held) in held.enumerated() {
             let stays = held.map { keepsRouter(candidates[$0]) } == true

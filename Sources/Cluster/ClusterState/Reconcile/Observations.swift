@@ -18,6 +18,9 @@ public struct Observations: Sendable {
     public var unreported: Set<NodeID> = []
     /// The nodes with an engine of another cluster that this cluster will not take over.
     public var occupied: Set<NodeID> = []
+    /// The nodes whose file has another API key than the one in force, and the routers that were started with one.
+    public var nodesWithOtherKey: Set<NodeID> = []
+    public var routersWithOtherKey: Set<InstanceID> = []
     public var instances: [InstanceID: InstanceFacts] = [:]
     public var groups: [GroupName: GroupFacts] = [:]
     /// What the inventory of each node says against it, which may be nothing. A node is missing if that is not known.

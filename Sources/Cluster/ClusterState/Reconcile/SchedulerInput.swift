@@ -44,15 +44,29 @@ public struct SchedulerInput: Sendable {
             if known == .eligible, orphaned.contains(member.node) { known = .ineligible }
             var candidate = member.candidate(assumed[member.node] ?? known)
             candidate.isSecondChoice = leaving.contains(member.node)
-            guard !state.runsEngine(on: member.node), !isPinned(member.node) else {
+            candidate.mayRoute = mayRoute(on: member.node)
+            guard !isPinned(member.node) else { return candidate }
+            let taints = state.taints(of: member.node, at: now)
+            var penalty: Int {
+                suspicion.penalty(of: member.node) + (taints.contains(where: \.isSuspicion) ? Suspicion.threshold : 0)
+            }
+            guard !state.runsEngine(on: member.node) else {
+                if taints.contains(where: \.isAvoided) { candidate.penaltyWhenFree = penalty }
                 return candidate
             }
-            let taints = state.taints(of: member.node, at: now)
             candidate.isSecondChoice = taints.contains(where: \.isRisk)
-            candidate.penalty = suspicion.penalty(of: member.node)
-            if taints.contains(where: \.isSuspicion) { candidate.penalty += Suspicion.threshold }
-            if taints.contains(where: \.isProof) { candidate.penalty = Candidate.unfitPenalty }
+            candidate.penalty = taints.contains(where: \.isProof) ? Candidate.unfitPenalty : penalty
             return candidate
+        }
+    }
+
+    /// A router reads the key only at its start. So it stays while `apply` gives its node the next key.
+    private func mayRoute(on node: NodeID) -> Bool {
+        // An engine that runs on without its agent must not keep a router waiting there.
+        let isAway = seen.absences[node].map { $0.duration >= state.timing.stableView } == true && !isPinned(node)
+        guard isAway || seen.nodesWithOtherKey.contains(node) else { return true }
+        return state.current.contains {
+            $0.role == .router && $0.has(node) && !seen.routersWithOtherKey.contains($0.id)
         }
     }
 

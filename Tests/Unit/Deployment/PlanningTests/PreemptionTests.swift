@@ -57,6 +57,45 @@ import Testing
         #expect(try engines(shape(prefill: (4, 1), decode: (1, 2)), on: 6, changed, activities).text == expected)
     }
 
+    @Test(arguments: [(3, "n6"), (1, "n4")])
+    func `a serving group lends a suspect node only in place of a worse one`(penalty: Int, taken: String) throws {
+        let profile = try shape(prefill: (4, 1), decode: (1, 2))
+        var candidates = nodes(6)
+        for index in 0..<4 { candidates[index].penaltyWhenFree = penalty }
+        candidates[5] = candidates[5].with(.avoided)
+        candidates[5].penalty = 2
+        let after = try plan(profile, candidates, after: plan(profile, nodes(6)))
+        #expect(after.group(GroupName("decode-0"))?.ranks.map(\.node.name) == ["n5", taken])
+    }
+
+    /// A group that runs keeps its node in the next holdings, whatever the plan says.
+    @Test func `the plan comes to rest while most nodes are suspects`() throws {
+        let profile = try shape(prefill: (4, 1), decode: (1, 2))
+        let deployment = Deployment(profile: profile, modelPath: "/w", engine: .sglang)
+        let first = try plan(profile, nodes(7))
+        for seed in UInt64(1)...600 {
+            var random = SeededGenerator(seed: seed)
+            let running = first.groups.filter { $0.role == .prefill && Bool.random(using: &random) }
+            let candidates = nodes(7).map { node in
+                guard !running.contains(where: { $0.ranks[0].node == node.node }) else { return node }
+                var suspect = node.with(.avoided)
+                suspect.penalty = Int.random(in: 1...6, using: &random)
+                return suspect
+            }
+            var plans = [first]
+            for round in 0..<7 {
+                var holdings = Holdings(plans[round])
+                for (index, held) in holdings.groups.enumerated() {
+                    let own = running.first { $0.name == held.group }
+                    holdings.groups[index].activity = own == nil ? .waiting : .serving
+                    if let own { holdings.groups[index].nodes = own.ranks.map(\.node) }
+                }
+                plans.append(Scheduler.schedule(deployment, on: candidates, keeping: holdings))
+            }
+            #expect(plans[6].groups.map(\.ranks) == plans[7].groups.map(\.ranks), "seed \(seed)")
+        }
+    }
+
     @Test func `prefill takes a node of decode if decode has several groups`() throws {
         let profile = try shape(prefill: (1, 1), decode: (2, 2))
         #expect(try engines(profile, on: 5, [1: .unusable]).text == "prefill-0: n4; decode-0: n2 n3")
