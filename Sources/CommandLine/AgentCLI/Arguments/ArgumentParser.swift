@@ -83,7 +83,10 @@ struct ArgumentParser: Sendable {
 
     func unknownCommand(_ name: String) -> CommandFailure {
         let known = visible.map(\.name)
-        return CommandFailure(mistake: "there is no command \"\(name)\"" + suggestion(for: name, in: known))
+        // For these words, the most similar command does the opposite.
+        let meant = ["install": "apply", "undrain": "uncordon", "unpause": "resume", "unstop": "start"][name]
+        let hint = meant.map { "; did you mean \"\($0)\"?" } ?? suggestion(for: name, in: known)
+        return CommandFailure(mistake: "there is no command \"\(name)\"" + hint)
     }
 }
 

@@ -1,8 +1,8 @@
 // The help texts for a terminal with 80 columns.
 
 extension ArgumentParser {
-    /// The output of `glm-agent help`.
-    var overview: String {
+    /// The output of `glm-agent help`. The first two groups have the commands of a normal week.
+    func overview(ofAll showsAll: Bool) -> String {
         var text = """
             glm-agent runs published GLM-5 deployments on Atlas 800I A3 nodes.
 
@@ -11,7 +11,7 @@ extension ArgumentParser {
 
             """
         let width = visible.filter { $0.words.count == 1 }.map(\.name.count).max() ?? 0
-        for (task, commands) in groups {
+        for (task, commands) in groups.prefix(showsAll ? groups.count : 2) {
             let rows = commands.filter { $0.words.count == 1 }.flatMap { command in
                 let seconds = subcommands(of: command).map { $0.words[1] }
                 let also = ("also: " + seconds.joined(separator: ", ")).reflowed(to: 76 - width)
@@ -20,6 +20,7 @@ extension ArgumentParser {
             }
             text += section(task, rows)
         }
+        if !showsAll { text += "\n`glm-agent help --all` lists the other commands." }
         text += "\n`glm-agent help agent.yaml` explains all settings of the configuration file.\n"
         return text
     }

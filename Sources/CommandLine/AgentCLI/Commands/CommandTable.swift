@@ -5,18 +5,17 @@ extension ArgumentParser {
     static let glmAgent = ArgumentParser(
         groups: [
             "Every day": [.apply, .status, .why, .logs, .restart, .doctor],
+            "Now and then": [.initialize, .weights, .maintain, .upgrade, .pause, .resume],
             "Look closer": [.events, .top, .plan, .inventory, .explain],
             "Change the deployment": [
                 .deployment, .scale, .stop, .start, .wait, .profiles, .profilesShow,
                 .profilesValidate, .profilesImport, .render,
             ],
             "Maintain the nodes": [
-                .maintain, .drain, .cordon, .uncordon, .pause, .resume, .members,
+                .drain, .cordon, .uncordon, .members,
                 .membersJoinToken, .membersRemove, .membersRevoke, .recover,
             ],
-            "Set up": [
-                .watch, .initialize, .check, .weights, .upgrade, .uninstall, .run, .token, .haproxy,
-            ],
+            "Set up": [.watch, .check, .uninstall, .run, .token, .haproxy],
             "Test": [.rehearse, .drill, .bench, .notify],
             "About this program": [.help, .version, .manual, .completions],
         ],
@@ -318,7 +317,8 @@ extension CommandSpec {
     )
 
     static let help = CommandSpec(
-        name: "help", run: showHelp, summary: "list all commands, or explain one command",
+        name: "help", run: showHelp, summary: "list the commands, or explain one command",
+        options: [.allCommands],
         positionals: [
             PositionalSpec(
                 "COMMAND", optional: true, completion: .command,

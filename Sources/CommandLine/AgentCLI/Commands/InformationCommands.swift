@@ -19,7 +19,7 @@ func showVersion(_ invocation: Invocation) throws -> ExitCode {
 func showHelp(_ invocation: Invocation) throws -> ExitCode {
     let parser = ArgumentParser.glmAgent
     switch invocation.arguments.positionals.joined(separator: " ") {
-    case "": invocation.console.show(parser.overview)
+    case "": invocation.console.show(parser.overview(ofAll: invocation.arguments.has(.allCommands)))
     // The file is printed unchanged, so that it can be used as a template.
     case "agent.yaml": invocation.console.outRaw(ConfigurationReference.text)
     case let name:
@@ -43,14 +43,13 @@ func printNames(_ invocation: Invocation) throws -> ExitCode {
         let what = invocation.subject
         if what == "node" {
             let answer: MembersAnswer = try control.get("/v1/members")
-            // The shell expands these words.
-            for member in answer.members where member.node.isSafeName {
+            for member in answer.members {
                 invocation.console.outRaw(member.node + "\n")
             }
             return .success
         }
         let plan: PlanAnswer = try control.get("/v1/plan")
-        for group in plan.groups where "\(group.name)".isSafeName {
+        for group in plan.groups {
             invocation.console.outRaw("\(group.name)\n")
             guard what == "shard", group.ranks.count > 1 else { continue }
             for rank in group.ranks {

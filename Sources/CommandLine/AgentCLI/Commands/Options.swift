@@ -5,6 +5,7 @@ extension OptionSpec {
         "socket", value: "PATH", completion: .file,
         "the agent's control socket or URL (default: $\(socketVariable) or \(defaultControlSocket))"
     )
+    static let allCommands = OptionSpec("all", "list all commands")
     static let json = OptionSpec("json", "print JSON")
     static let config = OptionSpec(
         "config", value: "FILE", completion: .file,

@@ -3,6 +3,7 @@
 import AgentRuntime
 import EventLoop
 import Glibc
+import GoldenFiles
 import Testing
 
 @testable import AgentCLI
@@ -68,7 +69,9 @@ import Testing
 
     @Test func `the overview begins with the everyday commands, and names all visible ones`() {
         let parser = ArgumentParser.glmAgent
-        let overview = parser.overview
+        let overview = parser.overview(ofAll: true)
+        #expect(
+            parser.overview(ofAll: false).split(separator: "\n").count { $0.prefix(3).count { $0 == " " } == 2 } == 12)
         let lines = overview.split(separator: "\n")
         #expect(lines.allSatisfy { $0.count <= 80 })
         #expect(lines.drop { !$0.hasSuffix(":") }.starts(with: ["Every day:"]))
