@@ -56,7 +56,7 @@ func showLogs(_ invocation: Invocation) throws -> ExitCode {
         if invocation.isJSON {
             buffer.append(text.utf8).forEach(show)
         } else {
-            console.outRaw(text)
+            console.outRaw(console.harmless(text))
         }
     }
     func path(_ lines: String) -> String {

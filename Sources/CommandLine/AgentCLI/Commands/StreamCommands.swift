@@ -13,11 +13,11 @@ func showEvents(_ invocation: Invocation) throws -> ExitCode {
     struct Position: Decodable { let sequence: UInt64 }
     var last: UInt64 = 0
     func show(_ line: String) {
-        let document = (try? JSONValue(parsing: line)) ?? .null
+        let document = (try? AgentAnswer(JSONValue(parsing: line)).json) ?? .null
         last = max(last, (try? Position(json: document).sequence) ?? 0)
         // A newer agent may send an unknown kind of event. That line is shown unchanged.
         let event = (try? EventLine(json: document))?.event
-        guard let event, !isRaw else { return invocation.console.outRaw(line + "\n") }
+        guard let event, !isRaw else { return invocation.console.outRaw(line.printable + "\n") }
         invocation.console.out(view.text(of: event))
     }
     func path() -> String {

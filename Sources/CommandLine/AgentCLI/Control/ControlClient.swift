@@ -76,7 +76,11 @@ struct ControlClient {
 
     // MARK: - Documents
 
-    func status() throws -> ClusterStatus { try get("/v1/status") }
+    func status() throws -> ClusterStatus {
+        let status: ClusterStatus = try get("/v1/status")
+        if !status.quorum.ok { relay?.leaveNode() }
+        return status
+    }
 
     func why(_ group: String) throws -> WhyAnswer {
         try get(controlPath("/v1/why", ["group": group]))
@@ -86,7 +90,7 @@ struct ControlClient {
     func events() throws -> [EventDocument] {
         var all: [String] = []
         try lines("/v1/events") { all.append($0) }
-        return all.compactMap { try? EventLine(json: JSONValue(parsing: $0)).event }
+        return all.compactMap { try? EventLine(json: AgentAnswer(JSONValue(parsing: $0)).json).event }
     }
 
     /// The agreed deployment.
@@ -123,7 +127,8 @@ struct ControlClient {
     }
 
     private func decode<Answer: Decodable>(_ body: [UInt8]) throws -> Answer {
-        try reading { try Answer(json: JSONValue(parsing: body)) }
+        let answer = try AgentAnswer(reading { try JSONValue(parsing: body) })
+        return try reading { try Answer(json: answer.json) }
     }
 
     /// Runs one transfer to its end. The functions are not called if the agent refuses the request.

@@ -43,11 +43,17 @@ final class ControlRelay {
     private var link: Link?
     /// Whether the link has not given a reply yet.
     private var isNew = true
+    private var connectedAt = Instant.zero
 
     init(findNode: @escaping () throws -> RemoteNode) { self.findNode = findNode }
     deinit { disconnect() }
 
     var node: RemoteNode { get throws { try connected().node } }
+
+    /// The node has no leader, so the next request looks for a better one. That costs a login on each node.
+    func leaveNode() {
+        if currentInstant() - connectedAt > .seconds(10) { disconnect() }
+    }
 
     func transfer(_ request: ControlRequest, onBegin: (StreamHead) -> Void, onText: (String) -> Void) throws {
         var request = request
@@ -112,7 +118,7 @@ final class ControlRelay {
         let ssh = ChildSpecification(
             executable: "sh", arguments: ["-c", command], descriptors: [.inherit(ends[1]), .inherit(ends[1]), .null])
         let new = Link(node: node, ssh: try ChildProcess(node.loop, ssh) { _ in }, descriptor: ends[0])
-        (link, isNew) = (new, true)
+        (link, isNew, connectedAt) = (new, true, currentInstant())
         return new
     }
 

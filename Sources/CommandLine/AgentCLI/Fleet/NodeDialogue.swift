@@ -55,7 +55,7 @@ final class NodeDialogue {
             guard unread.count <= 4 << 20 else { throw PlainError("its answer is too long") }
             if let end = unread.firstIndex(of: UInt8(ascii: "\n")) {
                 answered += unread[...end].count
-                return try JSONValue(parsing: unread[..<end])
+                return try AgentAnswer(JSONValue(parsing: unread[..<end])).json
             }
             if hasEnded { throw PlainError(try job.complaint()) }
         } while currentInstant() < deadline
