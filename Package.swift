@@ -120,7 +120,8 @@ let cluster = join(
         .testTarget(
             name: "Worlds",
             dependencies: ["Base", "Diagnosis", "Profiles", "Doctor", "Planning", "Supervision", "ClusterState"],
-            path: "Tests/Support/Worlds", swiftSettings: optimized)
+            path: "Tests/Support/Worlds", swiftSettings: optimized),
+        .testTarget(name: "GoldenFiles", path: "Tests/Support/GoldenFiles", swiftSettings: strict),
     ],
     module(
         "WireProtocol", in: "Cluster",
@@ -135,7 +136,7 @@ let node = module(
     [
         "Base", "YAML", "Ascend", "Membership", "Consensus", "Diagnosis", "Supervision",
         "Profiles", "Planning", "ClusterState", "WireProtocol", "CBOR", "Doctor", "StateStore",
-    ], tests: ["Simulation"], settings: optimized)
+    ], tests: ["Simulation", "GoldenFiles"], settings: optimized)
 
 // The program on a node: it runs what the machine decides, on one loop thread.
 let agent = join(
@@ -189,7 +190,7 @@ let commandLine = join(
             "Base", "YAML", "EventLoop", "HTTP", "ControlAPI", "AgentRuntime", "Host", "Engines",
             "RehearsalEngine", "Profiles", "Planning", "ClusterState", "Supervision", "Node",
             "CSystem", "Ascend", "Doctor", "Diagnosis", "COpenSSL", "Membership",
-        ], tests: ["PretendNode"],
+        ], tests: ["PretendNode", "GoldenFiles"],
         embedsFiles: true),
     [
         .executableTarget(
@@ -244,13 +245,13 @@ let cores = join(primitives, ascend, deployment, cluster, node, simulation)
 /// `Tests/run only` names one test target here, so that the others are not built.
 let onlyTests = Context.environment["GLM_TEST_TARGET"]
 
-@MainActor func isWorldOfOnlyTests(_ target: Target) -> Bool {
-    target.name == "Worlds" && onlyTests == "ClusterStateTests"
+@MainActor func supportsOnlyTests(_ target: Target) -> Bool {
+    target.name == "GoldenFiles" || target.name == "Worlds" && onlyTests == "ClusterStateTests"
 }
 
 let package = Package(
     name: "glm-agent",
     products: [.executable(name: "glm-agent", targets: ["glm-agent"])],
     targets: join(cLibraries, cores, agent, rehearsalEngine, commandLine, tests)
-        .filter { !$0.isTest || onlyTests == nil || $0.name == onlyTests || isWorldOfOnlyTests($0) }
+        .filter { !$0.isTest || onlyTests == nil || $0.name == onlyTests || supportsOnlyTests($0) }
 )

@@ -165,8 +165,9 @@ paths:
           description: The state as in a snapshot (wire.cddl), in hexadecimal digits, without keys and join tokens.
           content:
             application/json:
-              schema: {type: object, required: [cbor, revoked],
-                       properties: {cbor: {type: string}, revoked: {type: array, items: {type: string}}}}
+              schema: {type: object, required: [cbor, revoked, removed],
+                       properties: {cbor: {type: string}, revoked: {type: array, items: {type: string}},
+                                    removed: {type: array, items: {type: string}}}}
         default: {$ref: "#/components/responses/Refused"}
   /v1/revisions:
     get:
@@ -410,11 +411,11 @@ paths:
     post:
       x-role: change
       summary: Write a change into the events that the client makes by other means, with the name of the client
-      description: "`apply` and `upgrade` use it for the files of the nodes."
+      description: "`apply` and `upgrade` use it for the files of the nodes. Only `apply` may send `file`."
       requestBody:
         required: true
         content: {application/json: {schema: {type: object, required: [text],
-                                              properties: {text: {type: string, maxLength: 500}}}}}
+                                              properties: {text: {type: string, maxLength: 500}, file: {}}}}}
       responses:
         "200": {$ref: "#/components/responses/Accepted"}
         default: {$ref: "#/components/responses/Refused"}
@@ -536,13 +537,15 @@ components:
         address: {type: string}
     Problems:
       type: object
-      required: [problems]
+      required: [problems, briefing]
       properties:
+        briefing: {$ref: "status.schema.json#/properties/briefing"}
         problems: {type: array, items: {$ref: "#/components/schemas/Problem"}}
     Problem:
       type: object
-      required: [severity, group, nodes, dies, title, sentences]
+      required: [severity, group, nodes, dies, title, sentences, is_detail]
       properties:
+        is_detail: {type: boolean, description: "Whether it only adds to what the briefing says."}
         severity: {enum: [error, warning]}
         group: {type: [string, "null"], description: "Null for a problem of a node or of the cluster."}
         nodes: {type: array, items: {type: string}, description: "For a group, the node that failed first."}
@@ -638,14 +641,29 @@ components:
             timing: {type: object}
     Revisions:
       type: object
-      required: [revisions]
+      required: [revisions, files]
       properties:
+        files:
+          description: The changes of the API key, and of the settings outside the deployment. The oldest comes first.
+          type: array
+          items:
+            type: object
+            required: [after_revision, time, user, added, changed, removed, has_failed]
+            properties:
+              after_revision: {type: integer}
+              time: {type: string}
+              user: {type: [string, "null"]}
+              added: {type: array, items: {type: string}}
+              changed: {type: array, items: {type: string}}
+              removed: {type: array, items: {type: string}}
+              has_failed: {type: boolean}
         revisions:
           type: array
           items:
             type: object
-            required: [revision, time, user, node, profile, changes, same_as]
+            required: [revision, time, user, node, profile, changes, same_as, has_failed]
             properties:
+              has_failed: {type: boolean, description: "Whether the cluster has rolled it back."}
               revision: {type: integer}
               time: {type: string}
               user: {type: [string, "null"], description: "Who applied it. Null if a file seeded it."}

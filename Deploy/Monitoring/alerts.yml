@@ -116,7 +116,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The next launch on {{ $labels.node }} of cluster {{ $labels.cluster }} may fail ({{ $labels.kind }}).
-          description: Run `glm-agent why`. It names the disk, the mount or the address, and the remedy.
+          description: Run `glm-agent why`. It names the disk, the mount, the address or the file, and the remedy.
 
       - alert: GlmSlow
         expr: >-

@@ -49,6 +49,9 @@ public struct NodeConfiguration: Sendable {
     /// The settings in this node's file that apply while it leads, as text for people. Every node compares its own
     /// settings with those of the leader.
     public var settings: [FileSetting] = []
+    /// The file and the API key at the start of the agent, and the fields that this node has for itself.
+    public var fingerprint: FileFingerprint?
+    public var ownFields: [String] = []
 
     /// How many applied entries the log may hold before it is compacted.
     public var logLimit = Self.standardLogLimit

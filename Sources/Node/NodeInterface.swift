@@ -49,6 +49,7 @@ public enum NodeInput: Sendable {
     case measured([ShardMetrics])
     /// The last starts on this node, and the weights in its page cache.
     case loadsChanged(LoadReport)
+    case keysRead(AgentReport.Keys)
     /// An operator's request. The `answer` has the same number. `by` is the user or token that gave an order.
     case operate(RequestID, OperatorRequest, by: String? = nil)
     /// The result of `readLog` or `examine`.

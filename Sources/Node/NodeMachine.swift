@@ -210,7 +210,7 @@ public struct NodeMachine: Sendable {
             actions.append(requests.found(answer, for: recipient))
         case .canaryAnswered(let answer): if !leadership.isLeading { sendToLeader(.tested(answer)) }
         case .shard, .logFound, .prepared, .routerAnswered, .inherited, .noted,
-            .measured, .loadsChanged, .masterProbed, .dialled, .addressesTested:
+            .measured, .loadsChanged, .keysRead, .masterProbed, .dialled, .addressesTested:
             break
         }
         return .other(forDirectory: nil)

@@ -78,6 +78,7 @@ public final class Agent {
         hostWatch = HostWatch(driver, configuration, own: own, notes: notes)
         control = ControlListeners(loop, configuration, notes: notes)
         shards = ShardRunner(driver, configuration, notes: notes)
+        hostWatch.keyOfRouter = shards.apiKey
         loads = LoadKeeper(driver, configuration)
         shards.logs.onPhases = loads.logged
         let examiner = NodeExaminer(
@@ -320,6 +321,10 @@ extension AgentConfiguration {
         node.allowance = allowance
         node.joins = joins
         node.settings = settings
+        node.fingerprint = FileFingerprint(text: text, key: try? profile.clientKey(), keyFile: profile.routerKeyFile)
+        node.ownFields = text.split(separator: "\n").filter { Self.isOwnLine(String($0)) }.map {
+            String($0.prefix { $0 != ":" })
+        }
         node.file = path
         return node
     }

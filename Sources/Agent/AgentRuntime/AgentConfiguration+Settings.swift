@@ -12,6 +12,8 @@ extension AgentConfiguration {
     var settings: [FileSetting] {
         let hooks = webhooks.flatMap { [$0.url, $0.format.rawValue, $0.secret ?? ""] + $0.kinds }
         let tokens = accessPolicy.tokens.map { "\($0.key) \($0.value.role)" }
+        // Only files that `apply` has written must be the same.
+        let sharedLines = text.hasPrefix(Self.header) ? Self.sharedSettings(in: text) : []
         return [
             FileSetting("notify", checksum(of: hooks)),
             FileSetting("access.tokens", checksum(of: tokens.sorted())),

@@ -64,8 +64,8 @@ public struct AgentConfiguration: Sendable {
     /// Valid entries that look like mistakes, such as names in the profile that are similar to known ones.
     public var warnings: [Diagnostic] = []
 
-    /// The settings that all nodes must have, if `apply` has written the file.
-    var sharedLines: [String] = []
+    /// The text of the file.
+    var text = ""
 
     /// The first line of a file that `apply` has written.
     public static let header = "# `glm-agent apply` has written this file, and replaces it with the next change."
@@ -84,11 +84,13 @@ public struct AgentConfiguration: Sendable {
     /// The other settings of a file, without comments, layout and the lines of one node. Empty if it has a syntax
     /// error.
     public static func sharedSettings(in text: String) -> [String] {
-        let lines = text.split(separator: "\n").map(String.init).filter { !isOwnLine($0) }
+        sharedFields(in: text).map { "\($0.name): \($0.value.text)" }.sorted()
+    }
+
+    static func sharedFields(in text: String) -> [(name: String, value: YAMLNode)] {
+        let lines = text.split(whereSeparator: \.isNewline).map(String.init).filter { !isOwnLine($0) }
         let members = (try? YAMLNode(parsing: lines.joined(separator: "\n"), file: ""))?.members ?? []
-        return members.filter { !seedFields.contains($0.name) }.map {
-            "\($0.name): \($0.value.text)"
-        }.sorted()
+        return members.filter { !seedFields.contains($0.name) }.map { ($0.name, $0.value) }
     }
 
     /// The absolute path of the file.
@@ -206,9 +208,7 @@ extension AgentConfiguration {
             root: YAMLReader(try YAMLNode(parsing: text, file: file), log: log), needsSecret: needsSecret, read: read)
         var configuration = try log.result(reader.configuration())
         configuration.warnings = log.warnings
-        if text.hasPrefix(header) {
-            configuration.sharedLines = sharedSettings(in: text)
-        }
+        configuration.text = text
         return configuration
     }
 }

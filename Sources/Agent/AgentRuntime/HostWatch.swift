@@ -1,4 +1,4 @@
-// What the next launch needs from this host: its address, space for the state, and the storage of the weights. All of
+// What the next launch needs from this host: its address, space for the state, the weights and the API key. All of
 // that may change while the engines serve, so it is read again before a repair depends on it.
 
 import Ascend
@@ -10,6 +10,9 @@ import EventLoop
 import Glibc
 import Host
 import Node
+import Planning
+import Profiles
+import Supervision
 import WireProtocol
 
 final class HostWatch {
@@ -25,6 +28,8 @@ final class HostWatch {
     private let isAddressOnInterface: Bool
     /// False while no interface has the address of this node.
     private(set) var hasOwnAddress = true
+    var keyOfRouter: (ShardID) -> String? = { _ in nil }
+    private var isReadingKey = false
     private var lackedDescriptors = false
     private var due = Instant.zero
     /// The checks that are under way. One that hangs must not delay the others.
@@ -49,6 +54,22 @@ final class HostWatch {
         readInterface()
         if running.insert(.space).inserted { checkSpace() }
         if running.insert(.weights).inserted { checkWeights() }
+        if !isReadingKey { readKeys() }
+    }
+
+    private func readKeys() {
+        guard let path = configuration.profile.routerKeyFile else { return }
+        isReadingKey = true
+        // The launch of a router tells why the file cannot be used.
+        queue.compute({ try? readAPIKey(path) }) { [weak self] key in
+            guard let self else { return }
+            isReadingKey = false
+            var keys = AgentReport.Keys(inFile: key.map(FileFingerprint.of))
+            for router in driver.machine.state.running where router.role == .router {
+                keys.ofRouters[router.id] = keyOfRouter(router.shard(.master)).map(FileFingerprint.of)
+            }
+            driver.give(.keysRead(keys))
+        }
     }
 
     func readInterface() {

@@ -144,6 +144,8 @@ public struct OrderBody: Codable, Sendable {
     public var interrupt: Bool?
     /// What the client changes by other means, for `/v1/record`.
     public var text: String?
+    /// In place of `text`: the file that `apply` has copied to the nodes.
+    public var file: AppliedFile?
     public var maintenance: MaintenanceOrder?
     /// The time limit of `/v1/pause`.
     public var seconds: Int64?

@@ -215,6 +215,7 @@ extension OrderBody {
         case ("apply", _): return [.apply(try requiredDeployment, strategy)]
         case ("scale", _): return [.scale(try counts, strategy)]
         case ("record", _):
+            if let file { return [.recordFile(file)] }
             guard let text else { throw Rejection(.badRequest, "\"text\" is missing") }
             return [.record(.external(text))]
         case ("maintain", _):

@@ -6,13 +6,14 @@ import Base
 import ClusterState
 import Doctor
 import Membership
-import Node
+public import Node
 import Supervision
 
 /// `GET /v1/problems`.
 public struct ProblemsAnswer: Codable, Sendable {
     /// Errors come first.
     public let problems: [Problem]
+    public let briefing: Briefing?
 
     init(_ status: ClusterStatus, distrust: [String] = [], revoked: [NodeID] = []) {
         // A refused node looks like one that is stopped or cut off, so this comes first.
@@ -50,6 +51,7 @@ public struct ProblemsAnswer: Codable, Sendable {
             // A router without engines is a consequence, and must not look like a second cause.
             if group.role == .router, group.state == .degraded, lacksEngine {
                 problem.severity = .warning
+                problem.isDetail = status.briefing != nil
             }
             if status.service.partlyFailing?.contains(group.name) == true { problem.severity = .error }
             if group.tests == .failing {
@@ -64,14 +66,19 @@ public struct ProblemsAnswer: Codable, Sendable {
             all.append(problem)
         }
         all += status.groups.filter { $0.tests != .pending || status.unverified != nil }.compactMap(Problem.ofTests)
-        all += Problem.ofAgents(status.members) + status.members.compactMap(Problem.ofTaints)
+        all += Problem.ofAgents(status.members, told: status.briefing?.nodes ?? [])
+        all += status.members.compactMap(Problem.ofTaints)
         all += Problem.ofDies(status.members.filter { Problem.ofTaints($0) == nil })
         all += Problem.ofNotes(status.notes)
+        briefing = status.briefing
+        for index in all.indices { all[index].isDetail = all[index].isDetail ?? status.explains(all[index].group) }
         problems = all.filter { $0.severity == .error } + all.filter { $0.severity != .error }
     }
 }
 
 extension ClusterStatus {
+    fileprivate func explains(_ group: String?) -> Bool { briefing?.groups.contains { $0 == group } == true }
+
     /// Whether a fallback still serves, while the wanted deployment is in force again.
     fileprivate var isEndingFallback: Bool {
         service.cause == .fallback && takesRequests && fallback == nil && rollout?.isHalted == false
@@ -91,6 +98,8 @@ public struct Problem: Codable, Sendable {
     public var title: String
     /// The most important sentence comes first.
     public var sentences: [String]
+    /// Whether it only adds to what the briefing says.
+    public var isDetail: Bool?
 }
 
 extension Problem {
@@ -139,7 +148,7 @@ extension Problem {
         // The reasons of the status begin with those that concern the whole cluster.
         func problem(_ severity: Severity, _ title: String) -> [Problem] {
             status.reasons.prefix(1).map {
-                Problem(severity: severity, title: title, sentences: [$0])
+                Problem(severity: severity, title: title, sentences: [$0], isDetail: status.briefing != nil)
             }
         }
         if !status.quorum.ok { return problem(.error, "\(status.node) has no leader") }
@@ -157,9 +166,8 @@ extension Problem {
                 status.fallback?.latestReturn == nil
                 ? "What to do: run `glm-agent status`, which says what the return waits for."
                 : "The wanted deployment returns by itself. `glm-agent status` says when."
-            return [
-                Problem(severity: .warning, title: "The fallback runs", sentences: [status.service.summary, remedy])
-            ]
+            let sentences = [status.service.summary, remedy]
+            return [Problem(severity: .warning, title: "The fallback runs", sentences: sentences, isDetail: true)]
         }
         return status.groups.isEmpty ? problem(.warning, "No group is planned") : []
     }
@@ -189,7 +197,7 @@ extension Problem {
     }
 
     /// Agents in the same state share one problem, so that the loss of a rack does not hide all other problems.
-    fileprivate static func ofAgents(_ members: [ClusterStatus.Member]) -> [Problem] {
+    fileprivate static func ofAgents(_ members: [ClusterStatus.Member], told: [String]) -> [Problem] {
         let expected = members.filter { $0.role != .leaving && $0.cordon != .drained }
         let check = "check the node and its network, and run `systemctl status glm-agent` there"
         let table: [(state: MemberState, severity: Severity, title: String, remedy: String)] = [
@@ -214,7 +222,7 @@ extension Problem {
                 sentences: [
                     "The agent does not answer on \(nodes.joined(separator: ", ")).",
                     "What to do: \(row.remedy).",
-                ])
+                ], isDetail: nodes.allSatisfy(told.contains))
         }
         return failed + silent
     }

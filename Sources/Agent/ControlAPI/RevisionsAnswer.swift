@@ -1,4 +1,4 @@
-// The history of the deployment, for `GET /v1/revisions`.
+// The history of the deployment and of the rest of the file, for `GET /v1/revisions`.
 
 public import Base
 import ClusterState
@@ -19,11 +19,32 @@ public struct RevisionsAnswer: Codable, Sendable {
         public let changes: [SettingChange]?
         /// The newest earlier revision with the same deployment.
         public let sameAs: UInt64?
+        /// Whether the cluster has rolled it back.
+        public let hasFailed: Bool?
+    }
+
+    /// A change of the API key, or of settings outside the deployment.
+    public struct File: Codable, Sendable {
+        public let afterRevision: UInt64
+        public let time: WallTime
+        public let user: String?
+        /// Only the names, because a fingerprint would help to guess a key.
+        public let added, changed, removed: [String]
+        public let hasFailed: Bool
     }
 
     public let revisions: [Entry]
+    /// Oldest first. Nil from an agent before 2.2.
+    public let files: [File]?
 
     init(_ state: ReplicatedState) {
+        files = state.fileChanges.map { change in
+            let names = { (isMeant: (SettingChange) -> Bool) in change.settings.filter(isMeant).map(\.setting) }
+            return File(
+                afterRevision: change.revision, time: change.time, user: change.author?.name,
+                added: names { $0.old == nil }, changed: names { $0.old != nil && $0.new != nil },
+                removed: names { $0.new == nil }, hasFailed: change.hasFailed)
+        }
         revisions = state.revisions.map { revision in
             let (user, node): (String?, NodeID?) =
                 switch revision.author {
@@ -42,7 +63,8 @@ public struct RevisionsAnswer: Codable, Sendable {
                 revision: revision.number, time: revision.time, user: user, node: node,
                 profile: revision.deployment.profile.name,
                 changes: before.map { revision.deployment.changes(from: $0.deployment) },
-                sameAs: earlier.last { $0.deployment == revision.deployment }?.number)
+                sameAs: earlier.last { $0.deployment == revision.deployment }?.number,
+                hasFailed: state.hasFailed(revision))
         }
     }
 }

@@ -10,9 +10,12 @@ public struct StateAnswer: Codable, Sendable {
     let cbor: String
     /// The state above has no credentials, which would tell this.
     public let revoked: [NodeID]
+    /// All nodes that have left. Nil from an agent before 2.2.
+    public let removed: [NodeID]?
 
     init(_ state: ReplicatedState) {
         cbor = hexadecimal(state.withoutCredentials.encoded)
+        removed = state.roster.departures.map(\.node.node)
         revoked = state.roster.departures.filter(\.credential.isRevoked).map(\.node.node)
     }
 

@@ -25,6 +25,7 @@ public enum Order: Hashable, Sendable {
     case resume
     /// Records an order that changes no agreed state, such as a drill.
     case record(RecordedOrder)
+    case recordFile(AppliedFile)
 }
 
 /// How an order may change what runs.
@@ -102,6 +103,7 @@ extension ReplicatedState {
         case .pause(let time): pause(for: time, stamp)
         case .resume: resume(stamp)
         case .record(let order): note(stamp, .ordered(order))
+        case .recordFile(let applied): record(applied, stamp)
         }
         return nil
     }

@@ -60,7 +60,7 @@ extension ReplicatedState {
         case .members(.invite(let node, let token)): .invite(node.node, expires: token.expires)
         case .members(.uninvite(let node)): .uninvite(node)
         case .members(.revoke(let node)): .revoke(node)
-        case .members(.lead), .record, .maintain, .pause, .resume: .done
+        case .members(.lead), .record, .recordFile, .maintain, .pause, .resume: .done
         }
     }
 
@@ -78,7 +78,7 @@ extension ReplicatedState {
             let isTainted = taints.contains { $0.node == node }
             return isTainted ? nil : .cordon(node, nil)
         case .members(let change): return rosterHolds(change)
-        case .stop, .start, .restart, .maintain, .pause, .resume, .record: return nil
+        case .stop, .start, .restart, .maintain, .pause, .resume, .record, .recordFile: return nil
         }
     }
 

@@ -43,7 +43,7 @@ public struct Replica: Sendable {
 
     /// The unusable rows on which decisions depend, sorted. The others are only history.
     public var gaps: [String] {
-        let historyTables = ["event/", "restart/", "tally/"]
+        let historyTables = ["event/", "restart/", "tally/", "file-change/"]
         return unusable.keys.filter { key in !historyTables.contains(where: key.hasPrefix) }.sorted()
     }
 
@@ -114,6 +114,8 @@ private struct Table: Sendable {
         list("member", \.roster.entries, check: { $0.node.validationError }),
         list("departure", \.roster.departures, check: { $0.node.validationError }),
         list("revision", \.revisions, key: { $0.number.key }, check: { counterError($0.number) }),
+        row("file", \.file),
+        list("file-change", \.fileChanges, key: { $0.number.key }, check: { counterError($0.number) }),
         list("group", \.groups, key: { $0.name.name }, check: { $0.validationError }),
         list("instance", \.instances, key: { "\($0.name) \($0.generation.value.key)" }, check: { $0.validationError }),
         list("taint", \.taints, key: { $0.key }),

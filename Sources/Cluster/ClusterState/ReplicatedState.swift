@@ -10,6 +10,9 @@ public import Supervision
 public struct ReplicatedState: Hashable, Sendable {
     /// The history of the deployment, oldest first. The last revision is in force.
     public internal(set) var revisions: [Revision] = []
+    /// The rest of the file in force, and its history, oldest first. Nil until `apply` has recorded a file.
+    public internal(set) var file: FileFingerprint?
+    public internal(set) var fileChanges: [FileChange] = []
     /// False while the operator has stopped the whole deployment.
     public internal(set) var isWanted = true
     public internal(set) var plan: Plan?

@@ -135,22 +135,9 @@ extension ReplicatedState {
         return revisions.filter { numbers.contains($0.number) }.map(\.deployment).uniqued
     }
 
-    /// The revisions of operators that a deployment takes back: it gives settings the values that they had before.
-    public func revisions(undoneBy new: Deployment) -> [(revision: Revision, settings: [String])] {
-        let history = revisions.filter(\.isWanted)
-        guard let last = history.last else { return [] }
-        var open = new.changes(from: last.deployment)
-        var undone: [(revision: Revision, settings: [String])] = []
-        for (before, revision) in zip(history, history.dropFirst()).reversed() where !open.isEmpty {
-            guard case .order = revision.author else { continue }
-            let made = revision.deployment.changes(from: before.deployment)
-            let reverted = open.filter { change in
-                made.contains { $0.setting == change.setting && $0.old == change.new }
-            }
-            if !reverted.isEmpty { undone.append((revision, reverted.map(\.setting))) }
-            open.removeAll(where: reverted.contains)
-        }
-        return undone
+    /// Whether the cluster has rolled this revision back.
+    public func hasFailed(_ revision: Revision) -> Bool {
+        revisions.contains { if case .undo(revision.number, _, _) = $0.author { true } else { false } }
     }
 
     /// What an order may ask for on a node with this allowance.

@@ -28,6 +28,8 @@ extension Order {
         switch self {
         case .scale(let counts, _):
             counts.allSatisfy { RoleCount.range.contains($0.groups) } ? nil : .counterTooHigh
+        case .recordFile(let applied):
+            applied.file.isWithinLimits && applied.former?.isWithinLimits != false ? nil : .unreadable
         case .pause(let time?): Timing.durationRange.contains(time) ? nil : .counterTooHigh
         case .members(.add(let node)), .members(.invite(let node, _)): node.validationError
         default: nil

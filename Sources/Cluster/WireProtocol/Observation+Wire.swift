@@ -23,8 +23,8 @@ extension EndTime: CBORWrapper {
 
 extension NodeReport: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        if let addressTest {
-            output.record(node, applied, shards, notes, metrics, loads, addressTest)
+        if addressTest != nil || agent != nil {
+            output.record(node, applied, shards, notes, metrics, loads, addressTest, agent)
         } else {
             output.record(node, applied, shards, notes, metrics, loads)
         }
@@ -37,6 +37,7 @@ extension NodeReport: CBORRecord {
             metrics: fields.nextShortened())
         loads = try fields.next()
         if !fields.isAtEnd { addressTest = try fields.next() }
+        if !fields.isAtEnd { agent = try fields.next() }
     }
 }
 

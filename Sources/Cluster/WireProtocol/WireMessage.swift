@@ -95,6 +95,8 @@ public struct NodeReport: Hashable, Sendable {
     public var loads = LoadReport()
     /// Nil unless the node tests the floating address.
     public var addressTest: AddressTest?
+    /// Nil from an agent before 2.2, and through such a leader.
+    public var agent: AgentReport?
 
     public init(
         node: NodeID, applied: LogIndex, shards: [ShardReport], notes: [NodeNote] = [], metrics: [ShardMetrics] = []

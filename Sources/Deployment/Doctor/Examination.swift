@@ -93,7 +93,7 @@ public struct AbandonedShard: Codable, Hashable, Sendable {
 public struct AgentProblem: Codable, Hashable, Sendable {
     /// A trouble of the host that stops no engine now, and may stop the next launch.
     public enum Kind: String, Codable, Hashable, Sendable, CaseIterable {
-        case address, weights
+        case address, weights, file
         case diskSpace = "disk-space"
     }
 

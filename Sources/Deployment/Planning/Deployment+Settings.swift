@@ -11,6 +11,12 @@ public struct SettingChange: Codable, Hashable, Sendable {
     public let setting: String
     /// Nil if that deployment does not have the setting.
     public let old, new: String?
+
+    public init(setting: String, old: String?, new: String?) {
+        self.setting = setting
+        self.old = old
+        self.new = new
+    }
 }
 
 extension Deployment {

@@ -172,7 +172,29 @@ struct ReportReading: ClusterReader {
         seen.awaitsEngines = orphans.waitBeforeFirstPlan != nil
         seen.hasClusterNumber = view.participants.cluster != nil
         seen.leadsFor = cluster.leadsFor
+        addOtherKeys(to: &seen)
         return seen
+    }
+
+    /// If most nodes have an unknown key, and no router has the one in force, somebody has replaced it by hand. That
+    /// must not bring the old key back.
+    private func addOtherKeys(to seen: inout Observations) {
+        guard let key = state.keyInForce else { return }
+        let known = members.map(\.node).compactMap { node in
+            reports[node]?.agent.flatMap { $0.keyInForce == key ? (node: node, agent: $0) : nil }
+        }
+        let explained = known.count { !$0.agent.lacksKey || $0.agent.hasReplacedKey }
+        let canRoute = known.contains { !$0.agent.lacksKey && state.cordon(of: $0.node) == nil }
+        let isInUse = known.contains { node, agent in
+            agent.routersWithOtherKey.isEmpty
+                && state.current.contains { $0.role == .router && $0.has(node) && summary(of: $0)?.answers == .yes }
+        }
+        guard canRoute, isInUse || explained * 2 >= members.count - seen.absences.count else { return }
+        for (node, agent) in known {
+            if agent.lacksKey { seen.nodesWithOtherKey.insert(node) }
+            let own = agent.routersWithOtherKey.compactMap { state.instance($0.id) }
+            seen.routersWithOtherKey.formUnion(own.filter { $0.role == .router && $0.has(node) }.map(\.id))
+        }
     }
 
     func report(of instance: Instance, _ rank: NodeRank = .master) -> ShardReport? {

@@ -59,7 +59,7 @@ struct OrderAdmission: ClusterReader {
             return refusal(toDeploy: scaled)
         case .apply(let deployment, _):
             return tooLarge(order, limitBytes: Self.deploymentLimitBytes) ?? refusal(toDeploy: deployment)
-        case .maintain: return tooLarge(order, limitBytes: Self.deploymentLimitBytes)
+        case .maintain, .recordFile: return tooLarge(order, limitBytes: Self.deploymentLimitBytes)
         case .record, .members: return tooLarge(order, limitBytes: Self.orderLimitBytes)
         case .restart(let group, _), .stop(let group?, _), .start(let group?): return unknown(group)
         default: return nil

@@ -55,9 +55,10 @@ extension Directory {
         return differences.isEmpty ? nil : .nodesDifference(differences)
     }
 
-    /// The settings in the leader's file apply. If the files differ, the next leader may behave differently.
+    /// The settings in the leader's file apply. If the files differ, the next leader may behave differently. If a file
+    /// is in force, `FileComparison` tells which node is wrong.
     private var settingsDifference: NodeNote? {
-        guard let leader = view.leader?.node, leader != local else { return nil }
+        guard state.file == nil, let leader = view.leader?.node, leader != local else { return nil }
         let differences = configuration.settings.compactMap { own -> SettingDifference? in
             guard let theirs = leaderView.settings.first(where: { $0.name == own.name }), theirs.value != own.value
             else { return nil }

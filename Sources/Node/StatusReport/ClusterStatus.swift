@@ -65,6 +65,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var fallback: Fallback?
     /// How fast requests are answered, and where they wait. Nil while no engine group serves.
     public var traffic: TrafficStatus?
+    /// Nil while the wanted deployment is ready.
+    public var briefing: Briefing?
 
     public enum Wanted: String, Codable, Sendable { case running, stopped }
 
@@ -84,7 +86,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         /// The nodes that report it. Empty for a note about the cluster.
         public var nodes: [String] = []
         public var text: String
-        /// Set for a trouble of a host that `why` and the metrics show too: `address`, `weights` or `disk-space`.
+        /// Set for a trouble of a host that `why` and the metrics show too: see `AgentProblem.Kind`.
         public var trouble: String?
     }
 
@@ -127,6 +129,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         /// The group of the wanted revision for which the fallback stays, and its last failure.
         public var failedGroup: String?
         public var failure: Failure?
+        /// Whether `maintain` has ordered it. Nil from an agent before 2.2.
+        public var isForMaintenance: Bool?
 
         /// Whether the leader has stopped its attempts to return.
         public var stays: Bool { failedGroup != nil || areReturnsUsedUp }
@@ -355,6 +359,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var lastRestart: RestartSummary?
         /// Whether its node holds the floating address. Nil if no address floats, or if this is not known.
         public var holdsAddress: Bool?
+        /// Whether it demands another API key than the one in force. Nil if this is not known.
+        public var hasOtherKey: Bool?
     }
 }
 

@@ -102,13 +102,16 @@ extension StatusReport {
     func routerStatus(_ name: GroupName) -> ClusterStatus.Router {
         let status = status(of: name, .router)
         let rank = status.ranks.first
+        let agent = rank.flatMap { report(of: NodeID($0.node))?.agent }
+        let id = state.record(of: name).id
         return ClusterStatus.Router(
             name: name.name, node: rank?.node, url: status.url, state: status.state,
             generation: status.generation, pid: rank?.pid, restarts: status.restarts,
             since: rank?.since, why: status.why, availability: status.availability,
             lastFailure: status.lastFailure, repairs: status.repairs,
             lastRestart: status.lastRestart,
-            holdsAddress: addressReports.first { $0.router == name }.map { $0.state.isHeld })
+            holdsAddress: addressReports.first { $0.router == name }.map { $0.state.isHeld },
+            hasOtherKey: agent?.keyInForce == nil ? nil : agent?.routersWithOtherKey.contains { $0.id == id })
     }
 
     private func rankStatus(

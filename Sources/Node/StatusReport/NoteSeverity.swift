@@ -43,13 +43,13 @@ extension StatusNote {
         case .rollout(let rollout): rollout.isHalted ? .error : .info
         // `why` has its own problem for a refused node. It is no error if an operator has revoked the node.
         case .connection(.distrust): .warning
-        case .mixedMemFabric, .blockedRouter, .connection: .error
+        case .mixedMemFabric, .blockedRouter, .connection, .otherKey: .error
         case .undone, .fallback, .paused, .ignoredPause, .transferMismatch, .differingFiles, .unasked,
-            .onProbation,
+            .onProbation, .otherSettings, .mixedVersions,
             .cannotHoldAddress, .unreachedRouter, .clock:
             .warning
         case .gate(_, .risk, _): .warning
-        case .unagreed, .gate: .info
+        case .unagreed, .gate, .trial: .info
         }
     }
 
@@ -57,12 +57,16 @@ extension StatusNote {
         switch self {
         case .reported(.trouble(let problem), _): problem.kind
         case .cannotHoldAddress, .unreachedRouter: .address
+        case .otherKey, .otherSettings: .file
         default: nil
         }
     }
 
     fileprivate var reporters: [NodeID] {
-        if case .reported(_, let nodes) = self { nodes } else { [] }
+        switch self {
+        case .reported(_, let nodes), .otherKey(let nodes), .otherSettings(_, let nodes): nodes
+        default: []
+        }
     }
 }
 

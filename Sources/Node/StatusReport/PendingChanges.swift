@@ -128,7 +128,8 @@ extension StatusReport {
             latestReturn: times.map { state.wallTime(of: $0.latest) },
             failedReturns: state.fallback.failedReturns,
             isManual: !wanted.deployment.policy.returnsFromFallback,
-            failedGroup: failed?.group.name, failure: failed.flatMap(failure))
+            failedGroup: failed?.group.name, failure: failed.flatMap(failure),
+            isForMaintenance: state.maintenance?.fallback != nil)
     }
 
     // MARK: - Drained nodes

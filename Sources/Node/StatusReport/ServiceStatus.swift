@@ -83,6 +83,7 @@ extension StatusReport {
         guard let fallback = fallbackStatus, state.maintenance?.renewedAt == nil else {
             return .waits(.change)
         }
+        if fallback.isForMaintenance == true { return .waits(.operator) }
         if fallback.isManual || fallback.stays || isPaused { return .waits(.operator) }
         guard let latest = fallback.latestReturn else { return .waits(.nodes) }
         let load = state.groups.compactMap(\.lastLoad).max() ?? .zero
@@ -96,6 +97,12 @@ extension StatusReport {
             state.expectedLoad(of: group).map { .at(time + $0) } ?? .waits(.firstLoad)
         case let wait: wait
         }
+    }
+
+    func needsOperator(_ record: GroupRecord) -> Bool { launch(of: record) == .waits(.operator) }
+
+    func launchTime(of record: GroupRecord) -> WallTime? {
+        if case .at(let time) = launch(of: record) { time } else { nil }
     }
 
     /// When the generation that will serve was launched, or will be.
@@ -123,6 +130,10 @@ extension StatusReport {
             if current.hasLoaded, let since = silent.flatMap(view.wall(at:)) {
                 return .at(max(wall, since + state.limits(of: record.name).patience))
             }
+            let bad = state.badTime(of: current.id)
+            if case .failsTests = summary?.reason, summary?.until == nil, bad.time > .zero {
+                return .at(wall + max(bad.limit - bad.time, .zero))
+            }
             let launch = summary?.until ?? (current.hasLoaded ? nil : current.launchedAt)
             return launch.map(Forecast.at) ?? .waits(.decision)
         }
@@ -146,7 +157,7 @@ extension StatusReport {
     }
 }
 
-/// Every time is earlier than a wait without a known end.
+/// Every time is earlier than a wait without a known end. An operator takes longest.
 private enum Forecast: Comparable {
     case at(WallTime)
     case waits(ServiceStatus.Wait)
@@ -155,7 +166,8 @@ private enum Forecast: Comparable {
         switch (left, right) {
         case (.at(let left), .at(let right)): left < right
         case (.at, .waits): true
-        case (.waits, _): false
+        case (.waits(let left), .waits(let right)): left != .operator && right == .operator
+        case (.waits, .at): false
         }
     }
 }

@@ -27,6 +27,12 @@ enum StatusNote: Hashable {
     case mixedMemFabric(sharing: [GroupName], others: [GroupName])
     /// The files of these nodes differ from that revision. The note describes the file of one of them.
     case differingFiles([NodeID], revision: UInt64, NodeNote, of: NodeID)
+    /// These nodes have missed a change of the API key, or of these settings.
+    case otherKey([NodeID])
+    case otherSettings([String], on: [NodeID])
+    case trial(revision: UInt64, returnsTo: UInt64, settleAfter: Duration)
+    /// Nil stands for a version before 2.2.
+    case mixedVersions([String?], on: [[NodeID]])
     /// These nodes could not be asked for their logs, so orders may be lost.
     case unasked([NodeID])
     /// The state directory of these voters is new or an older copy, or their vote is being added or removed.
@@ -50,14 +56,34 @@ extension StatusReport {
         let single: [StatusNote?] = [
             state.deployment == nil ? .unagreed(profile: configuration.deployment.profile.name, on: local) : nil,
             pauseNote, fallback, undone.map { .undone($0) },
-            rollout.map { .rollout($0) }, differingFiles,
+            rollout.map { .rollout($0) }, differingFiles, trial, mixedVersions,
             unasked.isEmpty ? nil : .unasked(unasked),
             consensus.onProbation.isEmpty ? nil : .onProbation(consensus.onProbation),
         ]
 
-        return single.compactMap { $0 } + transferNotes + nodeNotes
+        return single.compactMap { $0 } + missedChanges(of: view.contacts.names) + transferNotes + nodeNotes
             + gateNotes
             + routerNotes + addressNotes + clockNotes + connectionProblems.map { .connection($0) }
+    }
+
+    func missedChanges(of nodes: [NodeID]) -> [StatusNote] {
+        let present = nodes.filter { view.contacts.isMember($0) && hasCurrentReport(of: $0) }
+        let lacking = present.filter { report(of: $0)?.agent?.lacksKey == true }
+        let settings = present.grouped { report(of: $0)?.agent?.otherSettings ?? [] }.filter { !$0.0.isEmpty }
+        return (lacking.isEmpty ? [] : [.otherKey(lacking)]) + settings.map { .otherSettings($0, on: $1) }
+    }
+
+    private var trial: StatusNote? {
+        guard state.hasTrial, let wanted = state.wantedRevision, let good = state.lastGood else { return nil }
+        return .trial(revision: wanted.number, returnsTo: good.number, settleAfter: timing.settleAfter)
+    }
+
+    private var mixedVersions: StatusNote? {
+        guard let leader = view.leader?.node else { return nil }
+        // An old leader does not pass on the versions of the others.
+        let nodes = report(of: leader)?.agent == nil ? [local, leader] : view.contacts.names
+        let versions = nodes.filter(hasCurrentReport).grouped { report(of: $0)?.agent?.version }
+        return versions.count > 1 ? .mixedVersions(versions.map(\.0), on: versions.map(\.1)) : nil
     }
 
     private var pauseNote: StatusNote? {

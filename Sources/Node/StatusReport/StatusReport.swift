@@ -48,7 +48,7 @@ struct StatusReport: NodePart {
         let isPending = answers == true && (leaderView.address?.isPending ?? isAddressChanging)
         let addressDoubt = isPending ? nil : leaderView.address?.problem ?? addressReason?.text
         let unverified = answers == true ? unverified(engines) ?? addressDoubt : nil
-        return ClusterStatus(
+        var result = ClusterStatus(
             node: local.name, cluster: configuration.cluster,
             version: configuration.version, page: agent.page, term: consensus.term.value,
             leader: consensus.leader?.name, quorum: quorumStatus,
@@ -65,6 +65,10 @@ struct StatusReport: NodePart {
             notes: rankedNotes, rollout: rollout.map { ClusterStatus.Rollout($0) },
             undone: undone, maintenance: state.maintenance.map { .init($0) }, pause: pause,
             fallback: fallbackStatus, traffic: traffic)
+        let outage = OutageAnalysis(report: self, status: result)
+            .outage(reasons: reasons, missing: Array(judge.missing.joined()))
+        result.briefing = outage.map { OutageText(outage: $0, status: result, now: wall).briefing }
+        return result
     }
 
     /// Why each rank of the plan is on its node. Nil before the first plan.
@@ -124,6 +128,7 @@ struct StatusReport: NodePart {
             default: nil
             }
         }
-        return reported.isEmpty ? nil : reported.joined(separator: "; ")
+        let all = reported + missedChanges(of: [node]).map(\.text)
+        return all.isEmpty ? nil : all.joined(separator: "; ")
     }
 }

@@ -63,7 +63,7 @@ extension AddressReport {
 }
 
 extension NoLeader {
-    fileprivate var lacksQuorum: Bool { if case .noQuorum = cause { true } else { false } }
+    var lacksQuorum: Bool { if case .noQuorum = cause { true } else { false } }
 }
 
 extension ClusterStatus.Group {
@@ -110,6 +110,19 @@ extension StatusNote {
         case .differingFiles(let nodes, let revision, let note, let node):
             "the deployment in the file of \(nodes.names) was never applied. It differs "
                 + "from revision \(revision) \(note.text(on: node))"
+        case .otherKey(let nodes):
+            "the API key on \(nodes.names) is not the one in force. "
+                + "A router that starts with it rejects the clients. Let `glm-agent apply` finish, or run it again"
+        case .otherSettings(let names, let nodes):
+            "the file of \(nodes.names) differs from the one in force in \(names.joined(separator: ", ")). "
+                + "Let `glm-agent apply` finish, or run it again"
+        case .trial(let revision, let good, let time):
+            "revision \(revision) is on trial until it has served for \(shortDuration(time)). "
+                + "If it fails, revision \(good) returns"
+        case .mixedVersions(let versions, let nodes):
+            "the agents have different versions: "
+                + zip(versions, nodes).map { "\($0 ?? "2.1 or earlier") on \($1.names)" }.joined(separator: "; ")
+                + ". Let `glm-agent upgrade` finish, or run it"
         case .unasked(let nodes):
             "\(nodes.names) did not answer when the nodes compared their Raft logs: an "
                 + "order that only \(nodes.count == 1 ? "it remembers" : "they remember") is lost"
@@ -142,6 +155,7 @@ extension StatusNote {
 
 extension ClusterStatus.Fallback {
     public var causeText: String {
+        if isForMaintenance == true { return "a maintenance needs the nodes" }
         guard let failedGroup else { return "\(wantedProfile) did not fit or kept failing on the usable nodes" }
         if areReturnsUsedUp { return "\(wantedProfile) keeps failing, last in its group \(failedGroup)" }
         return "\(wantedProfile) has never given a right answer, and its group \(failedGroup) was given up"
@@ -150,6 +164,7 @@ extension ClusterStatus.Fallback {
     public var returnText: String {
         let order =
             "apply your file again, or run `glm-agent apply --revision \(wantedRevision)`; this interrupts the service"
+        if isForMaintenance == true { return "It returns when that maintenance is finished or cancelled" }
         if areReturnsUsedUp {
             return "The fallback stays, because \(failedReturns) returns have failed. "
                 + "The next one follows a change of the nodes or of the deployment. To try now, \(order)"

@@ -20,6 +20,7 @@ struct Worker: NodePart, Sendable {
     private(set) var shards: LocalShards
     private var routers: LocalRouters
     private var witness = AddressWitness()
+    private var files: FileComparison
     private var cannLogs = CANNLogRequests()
     private var unwatched = UnwatchedSchedulers()
     private var sender: ReportSender
@@ -37,6 +38,7 @@ struct Worker: NodePart, Sendable {
         self.view = view
         shards = LocalShards(view)
         routers = LocalRouters(view)
+        files = FileComparison(view.configuration)
         sender = ReportSender(reportInterval: view.configuration.reportInterval)
     }
 
@@ -49,6 +51,7 @@ struct Worker: NodePart, Sendable {
         self.view = view
         shards.see(view)
         routers.see(view)
+        files.see(view)
         handle(input, into: &actions)
         let targets = witness.step(routers)
         if !targets.isEmpty { actions.append(.testAddresses(targets)) }
@@ -79,6 +82,7 @@ struct Worker: NodePart, Sendable {
         case .inventoried(_, let document?): sender.inventoried(document, seeing: view, into: &actions)
         case .measured(let measured): metrics = measured
         case .loadsChanged(let report): loads = report
+        case .keysRead(let keys): files.keys = keys
         case .noted(let notes): agentNotes = Array(notes.prefix(Self.notesLimit))
         default: break
         }
@@ -101,6 +105,7 @@ struct Worker: NodePart, Sendable {
             node: local, applied: view.agreed.index, shards: reports, notes: notes, metrics: metrics)
         current.loads = loads
         current.addressTest = witness.report
+        current.agent = files.report(self)
         return current
     }
 
@@ -154,6 +159,7 @@ struct Worker: NodePart, Sendable {
         let routerWorkers: [ShardID: [String]?]
         let inventory: SentInventory?
         let addressTest: AddressTest?
+        let keys: AgentReport.Keys
 
         init(_ worker: Worker) {
             let view = worker.view
@@ -170,6 +176,7 @@ struct Worker: NodePart, Sendable {
             routerWorkers = worker.routers.running.mapValues(\.machine.listedURLs)
             inventory = worker.sender.inventory
             addressTest = worker.witness.report
+            keys = worker.files.keys
         }
     }
 }

@@ -101,7 +101,7 @@ extension EndToEnd {
                 let stopped = try cluster.wait(for: "stopped") { $0.reasons.first == reason }
                 #expect(!stopped.isReady)
                 let shown = try cluster.ask(cluster.nodes[2], ["status"])
-                #expect(shown.code == 3 && shown.output.contains("ready     no (\(reason))"))
+                #expect(shown.code == 3 && shown.output.hasPrefix("decode-0 is down after an operator's `stop`."))
                 _ = try cluster.ask(cluster.nodes[3], ["start", "decode-0"])
                 try cluster.waitUntilReady()
                 let kinds = try cluster.events(cluster.nodes[0]).map { $0.text("kind") }

@@ -104,7 +104,8 @@ extension EndToEnd {
                         try Files.read(node.configuration)
                         + Array("\ngroups: {mixed: \(groups), router: 2}\n".utf8)
                     try Files.replace("\(node.directory)/new.yaml", with: text)
-                    let applied = try cluster.ask(node, ["apply", "\(node.directory)/new.yaml", "--yes", "--no-wait"])
+                    let applied = try cluster.ask(
+                        node, ["apply", "\(node.directory)/new.yaml", "--yes", "--step-back", "--no-wait"])
                     #expect(applied.code == 0, "\(applied.output)")
                     let status = try cluster.wait(for: "\(groups) groups") {
                         $0.isReady && $0.groups.count == groups && $0.json.elements("routers").count == 2

@@ -43,7 +43,7 @@ extension EndToEnd {
                 }
                 #expect(try cluster.status(cluster.nodes[0]).launches == before.launches)
 
-                #expect(asked.output.prefix { $0 != "\n" }.contains(" -> "), "\(asked.output)")
+                #expect(asked.output.contains(/^cluster end-to-end on node-1.*\n.* ->/), "\(asked.output)")
                 let applied = try cluster.ask(cluster.nodes[2], ["apply", file, "--yes"])
                 #expect(applied.code == 0, "\(applied.output)")
                 #expect(applied.output.contains("done: every group runs the wanted deployment"))

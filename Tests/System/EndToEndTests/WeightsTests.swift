@@ -34,7 +34,7 @@ extension EndToEnd {
                 #expect(apply.errorOutput.contains("is taken back"), "\(apply.errorOutput)")
                 #expect(try cluster.ask(node, ["deployment"]).output.contains(old))
 
-                #expect(try cluster.ask(node, ["apply", file, "--yes", "--no-wait"]).code == 0)
+                #expect(try cluster.ask(node, ["apply", file, "--yes", "--step-back", "--no-wait"]).code == 0)
                 try cluster.wait(for: "the finding") {
                     try cluster.ask(node, ["status", "--json"]).output.contains(missing)
                 }

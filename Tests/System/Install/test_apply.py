@@ -155,7 +155,7 @@ class FirstDay(Cluster):
             while "node-1: done" not in (line := command.stdout.readline()):
                 self.assertTrue(line)
             os.killpg(command.pid, signal.SIGKILL)
-        wait_for("a note", lambda: "the API key is" in self.nodes[0].sh("glm-agent status", check=False))
+        wait_for("a note", lambda: "the API key on node-1 is" in self.nodes[0].sh("glm-agent status", check=False))
         with self.without_key():
             self.apply(code=1, says=["different API keys: one on node-1; another on node-2, node-3, node-4"])
         self.apply(says=["the routers restart with the new key"])
@@ -166,7 +166,7 @@ class FirstDay(Cluster):
         self.assertEqual([group["generation"] for group in status["groups"]],
                          [group["generation"] for group in engines])
         self.write("api-key", old["Authorization"].split()[1])
-        self.apply(code=1, says=["was replaced", "Delete your copy"])
+        self.apply(code=1, says=["(api_key)", "--step-back"])
         self.write("api-key", "a-new-key-for-clients\n")
         self.apply(says=["nothing to change"])
 
@@ -191,7 +191,7 @@ class Nodes(Cluster):
             self.glm("apply", "--undo", "-y")
             self.glm("deployment", says=["/data/m"])
             agents = self.agents()
-            self.apply()
+            self.apply("--step-back")
             self.assertEqual(self.agents(), agents)
 
             status = self.status()
@@ -208,7 +208,8 @@ class Nodes(Cluster):
                                                                             f"node-{leaving}: removed"]))
             self.assertEqual(self.nodes[leaving - 1].sh(TRACES), "")
             self.apply(says=["nothing to change"])
-        self.assertEqual([note for note in self.status()["notes"] if "its file" in note["text"]], [])
+        self.assertEqual([note for note in self.status()["notes"]
+                          if "its file" in note["text"] or note["trouble"] == "file"], [])
         self.network.link(self.nodes.index(dead) + 1, "down")
         wait_for("the loss", lambda: any(member["state"] == "dead" for member in self.members()))
         file = self.read("agent.yaml")
@@ -251,7 +252,7 @@ class Patches(Cluster):
         self.glm("deployment", says=["1p1d", "its fallback"])
         self.assertEqual(status["service"]["downtime_seconds"]["failure"], 0)
         self.assertNotRegex(self.glm("events"), "a failure|keeps failing")
-        self.assertNotIn("operator", self.glm("status", code=3, says=["ready     no"]).partition("\n")[0])
+        self.assertNotIn("operator", self.glm("status", code=3, says=["ready     no"]).split("\n")[1])
         self.glm("wait", "ready", "--timeout", "3s", code=8, says=["its fallback runs"])
         wait_for("the end of the maintenance", lambda: self.nodes[0].status()["maintenance"] is None, 200)
         self.glm("wait", "ready")
@@ -285,7 +286,7 @@ class LateKey(Cluster):
         self.glm("apply", "--revision", "1", "-y", code=1, says=["removes or changes the `--api-key`"])
         self.assertIn("status 401", chat(URL).error)
         self.edit("api_key_file:", "# api_key_file:")
-        self.apply(says=["the routers no longer demand a key"])
+        self.apply("--step-back", says=["the routers no longer demand a key"])
         self.assertIsNone(chat(URL).error)
 
         with self.start("logs", "decode-0", "-f") as log:

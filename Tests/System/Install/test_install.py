@@ -157,7 +157,7 @@ class ServingCluster(NodesTest):
 
     def test_apply_from_a_node_restarts_its_agent_too_and_keeps_the_own_lines_and_mode_of_others(self):
         first, agents, own = self.nodes[0], self.agents(), "interface: lo # only this node"
-        self.addCleanup(self.glm, "apply", "-y", "agent.yaml")
+        self.addCleanup(self.glm, "apply", "-y", "--step-back", "agent.yaml")
         self.give_key(first)
         shutil.copy(self.directory / "known", first.path("/root/.ssh/known_hosts"))
         self.nodes[2].sh(f"echo '{own}' >>{FILE}; chmod 600 {FILE}")

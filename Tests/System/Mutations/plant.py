@@ -27,7 +27,7 @@ LEAST_SIMULATED = 10
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 COPY = ROOT / ".build" / "planted"
-JUDGES = "Tests/Support/Simulation", "Tests/Support/Worlds"
+JUDGES = "Tests/Support/Simulation", "Tests/Support/Worlds", "Tests/Support/GoldenFiles", "Tests/Support/Golden"
 # A run that takes longer is in an endless loop.
 RUN_SECONDS = 600
 
@@ -114,7 +114,8 @@ def manifest(bugs):
     text, count = re.subn(
         r"targets: join\(cLibraries, cores, .*\)\s*\.filter \{[^}]*\}",
         "targets: cLibraries + cores.filter {\n"
-        f"        $0.type != .test || ({json.dumps([*test_targets(bugs), 'Worlds'])} as [String]).contains($0.name)\n"
+        f"        $0.type != .test || "
+        f"({json.dumps([*test_targets(bugs), 'Worlds', 'GoldenFiles'])} as [String]).contains($0.name)\n"
         "    } + [\n"
         '        .executableTarget(name: "runner", dependencies: ["Base", "Simulation"])\n    ]',
         text)

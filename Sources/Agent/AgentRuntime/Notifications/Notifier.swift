@@ -112,8 +112,9 @@ final class Notifier {
 
     private func send(_ events: [Notice], to index: Int, completion: @escaping (DeliveryFailure?) -> Void) {
         let webhook = receivers[index].webhook
+        let status = driver.machine.status(at: driver.loop.now, wall: driver.loop.wallTime, withEngineText: false)
         let message = WebhookMessage(
-            cluster: driver.machine.configuration.cluster, sender: driver.machine.configuration.local, events: events)
+            cluster: status.cluster, sender: NodeID(status.node), events: events, briefing: status.briefing)
         http.send(webhook.request(message, at: driver.loop.wallTime)) { [weak self] result in
             guard let self else { return }
             completion(webhook.failure(in: result))

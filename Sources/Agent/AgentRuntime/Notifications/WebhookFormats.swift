@@ -3,20 +3,26 @@
 import Base
 import COpenSSL
 import HTTP
+import Node
 
 /// The body of the format `json`. The other formats send it as text.
 struct WebhookMessage: Encodable {
     let cluster: String
     let sender: NodeID
     let events: [Notice]
+    /// That of the status when the message is sent.
+    var briefing: Briefing?
 
-    /// A heading, and one line for each event.
+    enum CodingKeys: String, SparseKey { case cluster, sender, events, briefing }
+
+    /// The briefing, a heading, and one line for each event.
     var text: String {
         let lines = events.map { event in
             let group = event.group.map { " \($0)" } ?? ""
             return "\n\(event.time) \(event.kind)\(group): \(event.text.printable.shortened(to: 450))"
         }
-        return "glm-agent: cluster \(cluster)" + lines.joined()
+        let head = (briefing?.lines ?? []).map { $0.shortened(to: 450) + "\n" }.joined()
+        return head + "glm-agent: cluster \(cluster)" + lines.joined()
     }
 }
 

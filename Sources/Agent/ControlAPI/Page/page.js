@@ -123,21 +123,24 @@ function head(data, isOld) {
       element("div", {}, element("dt", {}, name), element("dd", {}, value)))));
 }
 
-function servicePanel({ status: { service, pause } }) {
+function servicePanel({ status: { service, pause, briefing } }) {
   return section("service", "Service", "", element("div.card", {},
+    briefing && element("div", { id: "briefing" }, [briefing.cause, briefing.repair, briefing.advice].map(sentence)),
     pause && element("p.sentence", { id: "pause" },
       badge("warning", `Repairs are paused until ${pause.until ? clock(pause.until) : "an operator resumes them"}`)),
-    service.summary && sentence(service.summary), remark(`Outages: ${service.history}`)));
+    !briefing && service.summary && sentence(service.summary), remark(`Outages: ${service.history}`)));
 }
 
 function problemList({ problems }) {
-  const cards = problems.map((problem) =>
+  const main = problems.filter((problem) => !problem.is_detail);
+  const cards = [...main, ...problems.filter((problem) => problem.is_detail)].map((problem) =>
     element(`article.card.${problem.severity}`, { id: `problem-${problem.group ?? encodeURI(problem.title)}` },
       element("h3", {}, badge(problem.severity, problem.title)), problem.sentences.map(sentence)));
-  const more = cards.splice(PROBLEMS_SHOWN);
-  return cards.length > 0 && section("problems", "Problems", "", element("div.cards", {}, cards),
+  const more = cards.splice(Math.min(main.length, PROBLEMS_SHOWN));
+  return problems.length > 0 && section("problems", "Problems", "", element("div.cards", {}, cards),
     more.length > 0 &&
-      element("details", {}, element("summary", {}, `${more.length} more`), element("div.cards", {}, more)));
+      element("details", {}, element("summary", {}, cards.length ? `${more.length} more` : "Details"),
+        element("div.cards", {}, more)));
 }
 
 /** The errors among the notes are in the list of problems. */
@@ -282,7 +285,7 @@ function groupCard(data, group) {
       group.serving && groupLoad(status.traffic?.groups.find((load) => load.name === group.name)))),
     (status.rollout?.predecessors ?? []).filter((old) => old.group === group.name).map((old) =>
       remark(`generation ${old.generation} on ${old.nodes.join(", ")} ${PREDECESSOR_STATES[old.state]}`)),
-    problem ? sentence(problem.sentences[0]) : remark(group.why));
+    problem ? !problem.is_detail && sentence(problem.sentences[0]) : remark(group.why));
 }
 
 function groupList(data) {
@@ -338,7 +341,7 @@ function render() {
   patch(document.getElementById("outdated"), [warning && badge("warning", warning)]);
   if (!latest) return;
   document.title = list(headline(latest, warning)[1], latest.status.cluster, "glm-agent");
-  const parts = [servicePanel, problemList, trafficPanel, groupList, noteList, eventList]
+  const parts = [servicePanel, groupList, problemList, trafficPanel, noteList, eventList]
     .map((part) => part({ ...latest, isOld: warning }));
   patch(document.getElementById("cluster"), [head(latest, warning), ...parts]);
 }

@@ -16,6 +16,7 @@ extension Order: CBORRecord {
         case .uncordon(let node): output.record(7, node)
         case .members(let order): output.record(8, order)
         case .record(let order): output.record(9, order)
+        case .recordFile(let applied): output.record(9, applied.event, applied)
         case .maintain(let order): output.record(10, order)
         case .pause(let time): output.record(11, time)
         case .resume: output.record(12)
@@ -32,7 +33,10 @@ extension Order: CBORRecord {
         case 6: self = try .cordon(fields.next(), fields.next(), fields.next())
         case 7: self = try .uncordon(fields.next())
         case 8: self = try .members(fields.next())
-        case 9: self = try .record(fields.next())
+        case 9:
+            let event: RecordedOrder = try fields.next()
+            let applied = try fields.isAtEnd ? nil : AppliedFile(wrapped: fields.next())
+            self = applied.map(Order.recordFile) ?? .record(event)
         case 10: self = try .maintain(fields.next())
         case 11: self = try .pause(for: fields.next())
         case 12: self = .resume

@@ -132,7 +132,7 @@ struct Rollback: Rules {
 
 extension ReplicatedState {
     /// Whether an operator's change is not good yet, and an earlier revision could return.
-    var hasTrial: Bool {
+    public var hasTrial: Bool {
         guard let wanted = wantedRevision, let lastGood, lastGood.number < wanted.number else {
             return false
         }

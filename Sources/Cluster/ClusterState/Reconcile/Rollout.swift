@@ -34,9 +34,13 @@ struct Rollout: Rules {
     }
 
     private func dueReplacement(of instance: Instance) -> Replacement? {
+        guard instance.isCurrent else { return nil }
+        let hasOtherKey = seen.routersWithOtherKey.contains(instance.id)
+        // It must not wait for a successor that has no node.
+        if hasOtherKey, state.plan?.group(instance.name) == nil { return Replacement(.restarted, .atOnce) }
         if let change = state.change(of: instance) { return change }
-        guard instance.isCurrent, hasStaleWorkers(instance) else { return nil }
-        return Replacement(.workersChanged)
+        if hasOtherKey { return Replacement(.restarted) }
+        return hasStaleWorkers(instance) ? Replacement(.workersChanged) : nil
     }
 
     /// A pause also holds the changes that the leader has begun by itself, as long as the old groups serve.

@@ -24,7 +24,17 @@ private func showHistory(_ invocation: Invocation) throws -> ExitCode {
     return invocation.show(answer) { screen in
         guard !answer.revisions.isEmpty else { return "no deployment is agreed on yet\n" }
         var table = Table("REVISION#", "TIME", "BY", "CHANGE")
+        var files = (answer.files ?? [])[...]
+        func addFiles(before revision: UInt64) {
+            while let file = files.first, file.afterRevision < revision {
+                files.removeFirst()
+                let lines = file.lines
+                table.add(nil, file.time, file.user ?? "an operator", lines.first)
+                for line in lines.dropFirst() { table.add(nil, nil, nil, line) }
+            }
+        }
         for entry in answer.revisions {
+            addFiles(before: entry.revision)
             let place = entry.node.map { " on \($0)" } ?? ""
             let changes = entry.changes?.map {
                 "\($0.setting): \($0.old ?? "nothing") -> \($0.new ?? "nothing")"
@@ -34,8 +44,20 @@ private func showHistory(_ invocation: Invocation) throws -> ExitCode {
                 + (changes ?? ["profile: \(entry.profile)"])
             table.add(entry.revision, entry.time, (entry.user ?? "the file") + place, lines.first)
             for line in lines.dropFirst() { table.add(nil, nil, nil, line) }
+            if entry.hasFailed == true { table.add(nil, nil, nil, failedText) }
         }
+        addFiles(before: .max)
         return screen.lines(table).text
+    }
+}
+
+private let failedText = "it has failed, and was rolled back"
+
+extension RevisionsAnswer.File {
+    fileprivate var lines: [String] {
+        let kinds = [(added, "is added"), (changed, "changes"), (removed, "is removed")]
+        let all = kinds.flatMap { names, verb in names.map { "\($0) \(verb)" } }
+        return (all.isEmpty ? ["the file is in force"] : all) + (hasFailed ? [failedText] : [])
     }
 }
 
@@ -54,7 +76,7 @@ extension YAMLNode {
 extension OptionSpec {
     static let revision = OptionSpec(
         "revision", value: "N", "use the deployment of this revision (see `deployment --history`)")
-    fileprivate static let history = OptionSpec("history", "list the revisions: who changed what, and when")
+    fileprivate static let history = OptionSpec("history", "list who has changed the file or the key, and when")
 }
 
 extension CommandSpec {

@@ -24,6 +24,7 @@ func maintainNodes(_ invocation: Invocation) throws -> ExitCode {
     var planner = run.planner(status)
     if !invocation.arguments.has(.oneByOne) { planner.choose(for: &run.record, in: state) }
     let plan = planner.plan(from: run.record, in: state)
+    console.show(status.heading)
     if !run.record.done.isEmpty {
         console.out(
             "this continues an earlier run, which has finished \(run.record.done.map(\.name).joined(separator: ", "))"
@@ -45,7 +46,7 @@ func maintainNodes(_ invocation: Invocation) throws -> ExitCode {
             : "with these nodes, the maintenance interrupts the service"
         guard try invocation.confirms(warning) else { return .failure }
     }
-    try run.hosts.surveyedAgain().requireNoLock()
+    try invocation.lock.take(on: run.hosts, for: "maintain")
     (run.mayInterrupt, run.isAllAtOnce) = (plan.preview.interrupts, planner.isAllAtOnce)
     do {
         try run.run()

@@ -49,6 +49,7 @@ func applyFile(_ invocation: Invocation) throws -> ExitCode {
         // A majority must confirm that no newer change is missing.
         let earlier = controlPath("/v1/deployment", ["revision": revision, "before": "\(isUndone)"])
         let state = try invocation.control.state()
+        if isUndone { try checkOtherChanges(in: state, invocation.console) }
         let deployment: Deployment = try invocation.control.confirmed(earlier)
         let same = state.revisions.filter { $0.deployment == deployment }
         if let target = same.last(where: { "\($0.number)" == revision }) ?? same.last(where: \.isWanted) {
@@ -82,6 +83,21 @@ func applyFile(_ invocation: Invocation) throws -> ExitCode {
     return try invocation.apply(file.deployment, basedOn: invocation.control.agreedCluster()?.state)
 }
 
+/// The cluster has only the fingerprints of other settings, so it cannot restore them.
+private func checkOtherChanges(in state: ReplicatedState, _ console: Console) throws {
+    let wanted = state.revisions.filter(\.isWanted).map(\.number)
+    let before = wanted.dropLast().last
+    let later = state.fileChanges.filter { !$0.hasFailed && !$0.settings.isEmpty && $0.revision >= before ?? 0 }
+    guard let last = later.last else { return }
+    let names = later.flatMap(\.settings).map(\.setting).uniqued.joined(separator: ", ").printable
+    let text = "--undo restores only the deployment, and not \(names)"
+    guard last.revision >= wanted.last ?? 0 else { return console.warn([text]) }
+    let revision = before.map { " For the earlier deployment: glm-agent apply --revision \($0)" } ?? ""
+    throw CommandFailure(
+        "nothing was done: \(text)", whatToDo: "Apply the earlier file or key with --step-back.\(revision)",
+        request: .refused)
+}
+
 /// Whether an agent answers on this host that a pod, a container or a person has started. Whoever has started it also
 /// manages its files.
 private func hasAgentWithoutUnit() throws -> Bool {
@@ -97,7 +113,9 @@ extension Invocation {
         _ deployment: Deployment, basedOn state: ReplicatedState?, isUndo: Bool = false,
         lock: (() throws -> Void)? = nil, whenAgreed: @escaping () throws -> Void = {}
     ) throws -> ExitCode {
-        let warnings = isUndo ? [] : state?.undoWarnings(deployment) ?? []
+        let stepsBack = (state?.stepsBack(to: deployment) ?? []).filter {
+            if case .undoes = $0 { !isUndo } else { true }
+        }
         let body = OrderBody(deployment: deployment)
         let question = OrderBody(deployment: deployment, dryRun: true)
         // An old file can take back changes that its user does not know of.
@@ -108,16 +126,17 @@ extension Invocation {
         if arguments.has(.preview) {
             let steps: PreviewAnswer = try control.post("/v1/apply", question)
             let answer = try difference.get()
-            show(JSONValue(merging: answer, steps)) {
-                PreviewView(preview: steps.preview, screen: $0).text + "\n"
-                    + DifferenceView(answer: answer, screen: $0).text + warnings.text
+            let heading = try control.status().heading
+            struct Back: Encodable { let stepsBack: [String] }
+            show(JSONValue(merging: answer, steps, Back(stepsBack: stepsBack.map(\.text)))) {
+                let groups = DifferenceView(answer: answer, screen: $0).text(beside: steps.preview)
+                let preview = PreviewView(preview: steps.preview, screen: $0).text
+                return "\(heading)\(preview)\n\(groups)\(stepsBack.map(\.text).text)"
             }
             return arguments.has(.exitCode) && deployment != before ? .notReady : .success
         }
-        if consent == nil, case .success(let answer) = difference {
-            prose?.show(DifferenceView(answer: answer).settings.text)
-        }
-        let code = try order("/v1/apply", body, warnings: warnings) {
+        let settings = (try? difference.get()).map { DifferenceView(answer: $0).settings } ?? []
+        let code = try order("/v1/apply", body, settings: settings, stepsBack: stepsBack) {
             try whenAgreed()
             return RolloutGoal(rolledBackBefore: $1.undone?.revision, fallbackBefore: $1.fallback)
         } afterYes: {
@@ -148,7 +167,8 @@ extension Invocation {
         let back: PreviewAnswer = try control.post("/v1/apply", OrderBody(deployment: before, dryRun: true))
         guard back.preview.loads == 0, !back.preview.interrupts else { return }
         let _: OrderAnswer = try control.post("/v1/apply", OrderBody(deployment: before))
-        console.complain("no group has changed, so the change is taken back. Remove the cause, and apply it again")
+        console.complain(
+            "no group has changed, so the change is taken back. Remove the cause, and apply it again with --step-back")
     }
 
     /// The deployment of another cluster would run here too, but this is certainly a mistake.
@@ -238,12 +258,15 @@ extension CommandSpec {
             beside an agent that systemd does not run. Each change is a revision. --undo returns to the deployment
             before the last change, unless the cluster has already done so.
 
+            A file that brings back a replaced setting, key or node, or that repeats a failed change, needs --step-back.
+            --yes does not agree to that.
+
             The changed groups are replaced as by `glm-agent restart`, one after the other. A group whose environment
             and command stay the same continues to run. If the change fails before its first right answer, it is
             rolled back, and the command ends with the cause and exit code 1. Ctrl-C ends the waiting,
             not the change.
             """,
-        options: OptionSpec.replacing + [.removeNodes, .ssh, .exitCode, .revision, .undo],
+        options: OptionSpec.replacing + [.removeNodes, .stepBack, .ssh, .exitCode, .revision, .undo],
         positionals: [
             PositionalSpec(
                 "FILE", optional: true, completion: .file, "agent.yaml or a deployment; - is standard input"),

@@ -17,6 +17,7 @@ private func removeFromNodes(_ invocation: Invocation) throws -> ExitCode {
     }
     try nodes.requireNoLock()
     let stops = try checkMembers(nodes, of: entries, invocation)
+    console.show(try nodes.heading())
     if stops { console.out("the groups finish their requests, and end") }
     let steps = nodes.map { node in
         let program =
@@ -35,6 +36,7 @@ private func removeFromNodes(_ invocation: Invocation) throws -> ExitCode {
     guard try invocation.confirms("this removes glm-agent from \(counted(nodes.count, "node")); the weights stay")
     else { return .failure }
     try invocation.lock.take(on: nodes, for: "uninstall")
+    try nodes.requireNoMaintenance()
     guard try nodes.surveyedAgain().map(\.survey.configuration?.checksum) == nodes.map(\.survey.configuration?.checksum)
     else { throw CommandFailure.outdatedPreview }
     if stops {

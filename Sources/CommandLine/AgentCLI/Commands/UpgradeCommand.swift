@@ -39,6 +39,7 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
         invocation.console.out("nothing to change on \(counted(nodes.count, "node"))")
         return .success
     }
+    invocation.console.show(try nodes.heading())
     try update.tryAndShow()
     if update.newVersions.contains("glm-agent 2.0.0") { try nodes.requireNoPause() }
     if invocation.arguments.has(.preview) { return .success }
@@ -46,6 +47,7 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
         return .failure
     }
     try invocation.lock.take(on: nodes, for: "upgrade")
+    try nodes.requireNoMaintenance()
     defer { update.removeStages() }
     for step in [.stageFiles] + FleetPlan.steps(for: changes) {
         try invocation.lock.check()

@@ -10,7 +10,7 @@ import Profiles
 
 extension OptionSpec {
     static let evidence = OptionSpec(
-        "verbose", short: "v", "also show the state of the group, and what the other ranks reported"
+        "verbose", short: "v", "show all details, such as what the other ranks reported"
     )
     static let bundle = OptionSpec("bundle", "write a file for a bug report, with addresses and secrets replaced")
     static let bundleFile = OptionSpec(
@@ -25,7 +25,7 @@ func showWhy(_ invocation: Invocation) throws -> ExitCode {
         if arguments.has(.slow) { return try showWhySlow(invocation) }
         let answer: ProblemsAnswer = try invocation.control.get("/v1/problems")
         let status = try invocation.control.status()
-        invocation.show(answer) { answer.text(on: $0) }
+        invocation.show(answer) { answer.text(on: $0, showsDetails: arguments.has(.evidence)) }
         return status.ready && status.fallback?.stays != true ? .success : .notReady
     }
     guard !arguments.has(.slow) else { throw invocation.misuse("--slow takes no GROUP") }

@@ -63,8 +63,8 @@ final class ClusterAccess {
         return client
     }()
 
-    /// The first node that answers, so a dead one costs no time. A node that came later may still wait to be added, so
-    /// a founder is preferred.
+    /// The first node that has a leader, so a dead one costs no time. Among the others, a founder is preferred: a node
+    /// that came later may still wait to be added.
     private func nodeWithAgent() throws -> RemoteNode {
         let file = try file()
         let entries = try file.nodes()
@@ -78,15 +78,19 @@ final class ClusterAccess {
             let knowsFile = entries.count { listed.contains($0.address) } * 2 >= entries.count
             return isUsable(node) && knowsFile && node.configurationText?.scalar("join") != "true"
         }
+        func isBest(_ node: RemoteNode) -> Bool { isFounder(node) && node.survey.hasLeader }
         var nodes: [RemoteNode] = []
         var failures: [String] = []
         for start in stride(from: 0, to: entries.count, by: 8)
-        where !nodes.contains(where: isUsable) {
-            let found = try RemoteNode.reach(Array(entries.dropFirst(start).prefix(8)), with: ssh, until: isFounder)
+        where !nodes.contains(where: { isUsable($0) && ($0.survey.hasLeader || start > 8) }) {
+            let found = try RemoteNode.reach(
+                Array(entries.dropFirst(start).prefix(8)), with: ssh, asksAgent: true, until: isBest)
             nodes += found.nodes
             failures += found.failures.map(\.description)
         }
-        let usable = nodes.filter(isUsable)
+        let running = nodes.filter(isUsable)
+        let choices = [running.filter(\.survey.hasLeader), running.filter { !$0[.agent].isEmpty }]
+        let usable = choices.first { !$0.isEmpty } ?? running
         let early = usable.filter { $0.configurationText?.scalar("join") != "true" }
         if let node = usable.first(where: isFounder) ?? early.first ?? usable.first { return node }
         for node in nodes {

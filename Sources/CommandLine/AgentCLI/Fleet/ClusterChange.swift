@@ -91,16 +91,13 @@ struct ClusterChange {
 
     // MARK: - The question
 
-    /// The leader previews such a change itself, and it needs a yes only if it interrupts the service or undoes a
-    /// revision.
+    /// The leader previews such a change itself, and it needs a yes only if it interrupts the service.
     private func changeDeployment(_ plan: FleetPlan) throws -> ExitCode {
-
         let run = try FleetRun(plan, on: nodes, invocation)
         let isOrder =
             plan.steps.contains(.deploy) || invocation.isJSON || arguments.has(.preview)
             || arguments.has(.atOnce)
-        if !plan.changes.isEmpty, let step = plan.steps.last {
-            invocation.prose?.out(FleetPlanView(plan: plan).text(of: step))
+        if !plan.changes.isEmpty {
             console.warn(
                 plan.facts.silent.map(\.node).uniqued.map {
                     "\($0) keeps its old agent.yaml, because ssh does not reach it"
@@ -121,10 +118,22 @@ struct ClusterChange {
             }
             code = try run.perform(.awaitGroups)
         }
-        guard code == .success, !arguments.has(.preview), !plan.changes.isEmpty, let refresh = plan.steps.last
-        else { return code }
-        try invocation.lock.take(on: nodes, for: arguments.command.name)
-        return try run.perform(refresh)
+        guard code == .success else { return code }
+        let refresh = plan.changes.isEmpty ? nil : plan.steps.last
+        guard !arguments.has(.preview) else {
+            if refresh != nil { invocation.prose?.out("the nodes would get a copy of the file; no agent restarts") }
+            return code
+        }
+        // The history of a cluster that 2.1 has installed begins here.
+        let isUnknown =
+            plan.facts.cluster.map { $0.keepsHistory && $0.state.file == nil } == true
+            && plan.applied.former == plan.applied.file
+        for step in [refresh, isUnknown ? .record : nil].compactMap({ $0 }) {
+            try invocation.lock.take(on: nodes, for: arguments.command.name)
+            _ = try run.perform(step)
+            invocation.prose?.out(FleetPlanView(plan: plan).text(of: step))
+        }
+        return code
     }
 
     private func changeAll(_ plan: FleetPlan) throws -> ExitCode {
@@ -132,19 +141,22 @@ struct ClusterChange {
             throw invocation.misuse("the nodes would change too, and --json describes only the deployment")
         }
         let cluster = plan.facts.cluster
+        let isPaused = cluster?.status.pause != nil
+        console.show(
+            previewHeading(cluster: file.whole.cluster, nodes: file.whole.nodes.map(\.node.name), isPaused: isPaused))
         if cluster != nil { try invocation.checkNeeds(of: source) }
         let endpoint = plan.facts.installed.isEmpty ? file.deployment.endpoint?.address?.host : nil
         try FleetUpdate(invocation, plan.changes, on: nodes).tryAndShow(
             checksFile: file.isSafeToTry, endpoint: endpoint)
         try previewObstacles(plan)
         let preview = plan.preview(invocation.strategy)
-        let undone = cluster?.state.undoWarnings(file.deployment) ?? []
-        console.show(
-            FleetPlanView(plan: plan).text
-                + (preview.map { PreviewView(preview: $0, screen: console.screen).text } ?? "")
-                + undone.text)
+        let changesKey = plan.changesKey && plan.applied.file.key != nil
+        let view = preview.map { PreviewView(preview: $0, screen: console.screen, changesKey: changesKey) }
+        let stepsBack = plan.stepsBack
+        console.show(FleetPlanView(plan: plan).text + (view?.text ?? "") + stepsBack.map(\.text).text)
         if arguments.has(.preview) { return .success }
 
+        try invocation.requireConsent(to: stepsBack)
         guard plan.leaving.isEmpty || arguments.has(.removeNodes) else {
             throw CommandFailure(
                 "nothing was done: \(file.path) does not list \(plan.leaving.map(\.node.name).joined(separator: ", "))",
@@ -154,7 +166,7 @@ struct ClusterChange {
         }
         let effects = [
             "this changes the nodes", preview?.interrupts == true ? "interrupts the service" : nil,
-            undone.isEmpty ? nil : "undoes a later revision",
+            isPaused ? "has no rollback during the pause" : nil,
         ]
         guard try invocation.confirms(effects.compactMap { $0 }.joined(separator: ", and ")) else {
             return .failure
@@ -191,8 +203,7 @@ struct ClusterChange {
         // Without a leader, the lease of a maintenance cannot end.
         guard let status = facts.cluster?.status, status.leader != nil, status.maintenance?.isRunning == true
         else { return }
-        throw CommandFailure(
-            "nothing was done: a maintenance runs", whatToDo: "Wait for it, or end it: glm-agent maintain --cancel")
+        throw CommandFailure.maintenanceRuns
     }
 
     private func showRequest() throws {
@@ -236,7 +247,10 @@ extension ControlClient {
                 ? get("/v1/state") : patiently { try confirmed("/v1/state") }
             let state = try reading(answer.state)
             return state.roster.contains(NodeID(status.node)) && state.deployment != nil
-                ? AgreedCluster(status: status, state: state, revoked: answer.revoked) : nil
+                ? AgreedCluster(
+                    status: status, state: state, revoked: answer.revoked, removed: answer.removed ?? [],
+                    keepsHistory: answer.removed != nil && state.runningClock != nil)
+                : nil
         } catch let failure as CommandFailure where failure.exitCode == .noAgent {
             return nil
         }

@@ -52,10 +52,16 @@ struct NodeFacts {
 
     var record: ApplyRecord { ApplyRecord(files[ApplyRecord.path]?.text ?? "") }
 
+    /// Nil if its files have a mistake.
+    var fingerprint: FileFingerprint? { allowance?.deployments.first.flatMap { present?.fingerprint(with: $0) } }
+
     /// Whether a file has changed after the agent has read it.
-    func isEdited(_ path: String) -> Bool {
-        guard let file = files[path], let started = Int(survey[.started]) else { return false }
-        return file.changed > started
+    func isEdited(_ path: String) -> Bool { Int(survey[.started]).map { hasChanged(path, after: $0) } ?? false }
+
+    /// `seconds` count from 1970. A time in the future says nothing about an edit.
+    func hasChanged(_ path: String, after seconds: Int) -> Bool {
+        guard let time = files[path]?.changed else { return false }
+        return time > seconds && time <= (Int(survey[.now]) ?? time) &+ 60
     }
 }
 
@@ -64,6 +70,9 @@ struct AgreedCluster {
     var status: ClusterStatus
     var state: ReplicatedState
     var revoked: [NodeID] = []
+    var removed: [NodeID] = []
+    /// False if the asked agent or the leader is older than 2.2.
+    var keepsHistory = true
 
     var hasLaunchedEngine: Bool {
         state.groups.contains { $0.name.role?.isEngine == true && $0.generation != .none }
@@ -100,6 +109,7 @@ struct FleetFacts {
         }
         guard nodes.map(\.name) == other.nodes.map(\.name), checksums(self) == checksums(other) else { return false }
         return cluster?.state.revision == other.cluster?.state.revision
+            && cluster?.state.fileChanges == other.cluster?.state.fileChanges
             && cluster?.state.roster.nodes == other.cluster?.state.roster.nodes
     }
 

@@ -15,6 +15,13 @@ final class FleetLock {
     let stage = "/usr/local/lib/glm-agent-stage-\(UInt32.random(in: 0...UInt32.max))"
     private var holds: [(node: RemoteNode, job: ShellJob)] = []
 
+    /// Takes the locks again that have ended with a reboot.
+    func renew(on nodes: [RemoteNode], for command: String) throws {
+        let free = try nodes.surveyedAgain().filter { $0[.holder].isEmpty }
+        holds.removeAll { free.map(\.name).contains($0.node.name) }
+        try take(on: free, for: command)
+    }
+
     /// Locks these nodes until this process ends.
     func take(_ subject: Subject = .change, on nodes: [RemoteNode], for command: String) throws {
         let open = nodes.filter { node in !holds.contains { $0.node.name == node.name } }.sorted {
@@ -72,6 +79,11 @@ extension [RemoteNode] {
         guard let node = first(where: { !$0[.holder].isEmpty }) else { return }
         throw FleetLock.refusal(holder: node[.holder], on: node.name)
     }
+
+    /// A maintenance may reboot all nodes at once, and its command outlives `maintain`. Its lease covers that time.
+    func requireNoMaintenance() throws {
+        if try statusWithLeader()?.maintenance?.isRunning == true { throw CommandFailure.maintenanceRuns }
+    }
 }
 
 /// Who runs this command, such as `alice@laptop`. Nobody can check it.
@@ -85,6 +97,9 @@ var operatorName: String {
 }
 
 extension CommandFailure {
+    static let maintenanceRuns = CommandFailure(
+        "nothing was done: a maintenance runs", whatToDo: "Wait for it, or end it: glm-agent maintain --cancel")
+
     static let outdatedPreview = CommandFailure(
         "the cluster has changed since the preview",
         whatToDo: "Run this command again to see the new steps.", request: .refused)

@@ -24,6 +24,8 @@ struct FleetPlan {
         case changeFiles(String)
         /// The agents were stopped, so only now do they tell what runs.
         case planAgain
+        /// Puts the file and its key in force.
+        case record
         case join([ConfiguredNode])
         case restartRouter(GroupName)
         /// Keeps the new groups from nodes that leave.
@@ -38,7 +40,7 @@ struct FleetPlan {
 
     let file: ClusterFile
     let facts: FleetFacts
-    private let apiKey: NodeFile?
+    let applied: AppliedFile
     /// Only those that change something.
     private(set) var changes: [NodeChange] = []
     private(set) var steps: [Step] = []
@@ -48,7 +50,11 @@ struct FleetPlan {
         self.file = file
         self.facts = facts
         let wanted = try WantedFiles(file, facts, newSecret: newSecret)
-        apiKey = wanted.shared.apiKey
+        let present: [String: FileFingerprint] = facts.installed.reduce(into: [:]) { $0[$1.name] = $1.fingerprint }
+        let former = facts.installed.compactMap { present[$0.name] }.last { one in
+            facts.confirm { present[$0.name] == one }
+        }
+        applied = AppliedFile(wanted.shared.fingerprint(with: file.deployment), former: former)
         try checkNodes()
         try checkRoster()
         changes = try wanted.changes(cordons: ownCordons.map(\.name)).filter { !$0.isEmpty }
@@ -113,17 +119,27 @@ struct FleetPlan {
         keepsFallback ? cluster?.state.deployment ?? file.deployment : file.deployment
     }
 
-    /// The routers that have another key than their node will have. A router reads its key only at its start.
+    var inForce: FileFingerprint? { (cluster?.keepsHistory == true ? cluster?.state.file : nil) ?? applied.former }
+
+    var changesKey: Bool { inForce.map { $0.key != applied.file.key } ?? changes.contains(where: \.replacesKey) }
+
+    /// The routers that restart only for a new key. A router reads its key at its start.
     var staleRouters: [GroupName] {
-        guard let state = cluster?.state, let apiKey else { return [] }
-        return state.current.filter { router in
-            guard router.role == .router, let node = router.nodes.first,
-                let old = facts[node.name]?.present?.apiKey,
-                state.deployment(ofRevision: router.revision)?.profile.routerKeyFile == target.profile.routerKeyFile
+        guard let cluster, let path = applied.file.keyFile, !facts.nodes.isEmpty else { return [] }
+        return cluster.state.current.filter { router in
+            guard router.role == .router,
+                cluster.state.deployment(ofRevision: router.revision)?.profile.routerKeyFile == path
             else { return false }
-            let launched = router.launchedAt.map { Int($0.millisecondsSinceEpoch / 1000) }
-            return old.key != apiKey.key || old.changed > launched ?? .max
+            let told = cluster.status.routers.first { $0.name == router.name.name }?.hasOtherKey
+            return changesKey || told ?? hasOlderKeyFile(router, at: path)
         }.map(\.name)
+    }
+
+    /// An agent of 2.1 does not tell the key of its router.
+    private func hasOlderKeyFile(_ router: Instance, at path: String) -> Bool {
+        guard let node = facts[router.nodes[0].name], let launch = router.launchedAt else { return false }
+        return node.fingerprint?.key != applied.file.key
+            || node.hasChanged(path, after: Int(launch.millisecondsSinceEpoch / 1000))
     }
 
     /// Whether the cluster can do everything by itself, except for the copies of the deployment in the files.
@@ -154,10 +170,13 @@ struct FleetPlan {
         // The new files hide why the roster must change. But without a leader, they may be what brings one back.
         steps += cluster?.status.leader == nil ? fileSteps + rosterSteps : rosterSteps + fileSteps
         guard let cluster else {
-            return steps + [facts.installed.isEmpty ? .awaitGroups : .planAgain]
+            return steps + (facts.installed.isEmpty ? [.record, .awaitGroups] : [.planAgain])
         }
         if !returning.isEmpty { steps.append(.uncordon(returning)) }
         if !joining.isEmpty { steps.append(.join(joining)) }
+        let isNew = cluster.state.file.map { $0 != applied.file } ?? !fileSteps.isEmpty
+        // Without a login, no node gets the file.
+        if isNew, cluster.keepsHistory, !facts.nodes.isEmpty { steps.append(.record) }
 
         var deploySteps: [Step] = draining.isEmpty && !keepsFallback ? [.awaitGroups] : []
         if cluster.state.deployment != target {
@@ -195,7 +214,7 @@ struct FleetPlan {
             case .deploy:
                 [.apply(target, strategy)] + draining.map { .cordon($0, .drain, strategy) }
             case .drain(let nodes): nodes.map { .cordon($0, .drain, strategy) }
-            case .stageFiles, .startAgents, .changeFiles, .planAgain, .awaitGroups, .remove, .refreshFiles:
+            case .stageFiles, .startAgents, .changeFiles, .planAgain, .record, .awaitGroups, .remove, .refreshFiles:
                 []
             }
         }.filter { !$0.isEmpty }[...]

@@ -41,8 +41,8 @@ final class FleetRun {
         defer { update.removeStages() }
         var isComplete = false
         defer {
-            let changesKey = !plan.staleRouters.isEmpty || plan.changes.contains(where: \.replacesKey)
-            if changesKey, !isComplete {
+            if update.hasRolledBack { recordFailure() }
+            if plan.changesKey, !isComplete {
                 console.warn([
                     "a router may still take the old API key, until this command ends with `done`"
                 ])
@@ -79,6 +79,7 @@ final class FleetRun {
             try nodes.map {
                 try $0.start(["remove_lines", ApplyRecord.path] + returning.map { "cordon \($0)" })
             }.values()
+        case .record: try record(plan.applied)
         case .cordon(let nodes): try give("/v1/cordon", nodes)
         case .forget(let node): try order(.remove, node, force: true)
         case .join(let nodes): try admit(nodes)
@@ -89,6 +90,23 @@ final class FleetRun {
         case .remove(let node): try remove(node)
         }
         return .success
+    }
+
+    // MARK: - The history
+
+    private func record(_ applied: AppliedFile) throws {
+        var body = OrderBody()
+        body.file = applied
+        // An agent of 2.1 reads only this.
+        body.text = "`apply` of a file"
+        let _: OrderAnswer = try patiently { try control.post("/v1/record", body) }
+    }
+
+    private func recordFailure() {
+        var applied = plan.applied
+        applied.hasFailed = true
+        console.warn(["the next `apply` of these settings needs --step-back"])
+        do { try record(applied) } catch { console.warn(["the history will not show this failure: \(error)"]) }
     }
 
     // MARK: - Nodes
@@ -200,8 +218,10 @@ final class FleetRun {
     }
 
     private func restart(_ router: GroupName) throws -> ExitCode {
-        // The new deployment may have removed it.
-        guard try control.state().current(of: router) != nil else { return .success }
+        // The new deployment may have removed it, or the leader may have replaced it already.
+        guard try control.state().current(of: router)?.id == cluster?.state.current(of: router)?.id else {
+            return .success
+        }
         return try invocation.order("/v1/restart", OrderBody(group: router.name)) {
             RestartedGoal(group: router.name, ended: $0.generation, before: $1)
         }

@@ -19,6 +19,9 @@ final class FleetUpdate {
     /// What `glm-agent version` will print on the nodes that change. `tryAndShow` finds it out.
     private(set) var newVersions: [Substring] = []
 
+    /// Whether an agent has failed with the new files, and all nodes have their old ones again.
+    private(set) var hasRolledBack = false
+
     private var console: Console { invocation.console }
     private var stage: String { invocation.lock.stage }
 
@@ -163,6 +166,7 @@ final class FleetUpdate {
             try [host.start(call)].values(whatToDo: "This node could not go back to its old files. " + advice)
             console.out("\(host.name): has its old files again")
         }
+        hasRolledBack = true
         return CommandFailure(
             "\(job.subject) was not healthy in time, so the change was rolled back", whatToDo: advice)
     }

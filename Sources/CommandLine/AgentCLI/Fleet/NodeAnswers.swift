@@ -25,16 +25,16 @@ struct NodePath: Hashable {
 struct NodeSurvey {
     enum Fact: String, CaseIterable {
         case address, port, user, architecture, program, version, rsync, package, runtime
-        case unit, enabled, started, addresses, holder
+        case unit, enabled, started, addresses, holder, now, agent
 
         fileprivate func accepts(_ value: String) -> Bool {
             switch self {
             case .address:
                 NumericAddress(String(value.prefix { $0 != "%" })) != nil && shellQuoted(value) == value
             case .port: UInt16(value) != nil
-            case .started: Int(value) != nil
+            case .started, .now: Int(value) != nil
             case .user: value.replacing("@", with: "").isSafeName
-            case .architecture, .package, .unit, .enabled: value.isSafeName
+            case .architecture, .package, .unit, .enabled, .agent: value.isSafeName
             case .program, .rsync, .runtime: NodePath(value) != nil
             case .version, .addresses, .holder: value.printable == value
             }
@@ -72,6 +72,8 @@ struct NodeSurvey {
 
     /// Whether systemd runs the agent or tries to start it.
     var isStarted: Bool { !["inactive", "failed"].contains(self[.unit]) }
+    /// Only `survey_agent` tells this.
+    var hasLeader: Bool { self[.agent] == "led" }
     var hasSystemd: Bool { !self[.unit].isEmpty }
 
     /// Whether `apply` must install the program. pip may have put it where the unit does not look for it.
@@ -119,25 +121,21 @@ struct NodeFile {
 struct ApplyRecord: Hashable {
     static let path = "\(AgentConfiguration.directory)/apply-record"
 
-    /// The checksums of the API keys that another key has replaced.
-    var replacedKeys: Set<String> = []
-    /// That of the last key, while the service demands none. The next key replaces it.
-    var droppedKey: String?
+    /// The checksums of the API keys that 2.1 has replaced. The agreed history has the later ones.
+    private(set) var replacedKeys: Set<String> = []
     /// The nodes that `apply` cordons because they leave.
     var cordons: Set<String> = []
 
     init(_ text: String = "") {
         for words in text.split(separator: "\n").map({ $0.split(separator: " ").map(String.init) })
         where words.count == 2 {
-            if words[0] == "replaced-key", words[1].isChecksum { replacedKeys.insert(words[1]) }
-            if words[0] == "dropped-key", words[1].isChecksum { droppedKey = words[1] }
+            if words[0].hasSuffix("-key"), words[1].isChecksum { replacedKeys.insert(words[1]) }
             if words[0] == "cordon", words[1].isSafeName { cordons.insert(words[1]) }
         }
     }
 
     var file: NodeFile {
-        var lines = replacedKeys.map { "replaced-key \($0)" } + cordons.map { "cordon \($0)" }
-        if let droppedKey { lines.append("dropped-key \(droppedKey)") }
+        let lines = replacedKeys.map { "replaced-key \($0)" } + cordons.map { "cordon \($0)" }
         return NodeFile(lines.sorted().text.utf8, mode: "600")
     }
 }

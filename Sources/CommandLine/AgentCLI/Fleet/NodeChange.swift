@@ -58,9 +58,8 @@ struct NodeChange {
     var isEmpty: Bool { paths.isEmpty && !starts && !enables }
     var restarts: Bool { starts && node.survey.isStarted }
     var replacesKey: Bool {
-        files[ApplyRecord.path].map {
-            ApplyRecord($0.text).replacedKeys != node.record.replacedKeys
-        } ?? false
+        guard let path = node.present?.text.namedPaths["api_key_file"], let new = wanted[path] else { return false }
+        return new.key != found[path]?.key
     }
     /// The new contents by their paths.
     var files: [String: NodeFile] { wanted.filter { paths.contains($0.key) } }

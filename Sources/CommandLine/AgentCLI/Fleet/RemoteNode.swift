@@ -97,10 +97,13 @@ struct RemoteNode {
 
         struct Rollout: Decodable {}
         struct Pause: Decodable {}
+        struct Maintenance: Decodable { let isRunning: Bool }
 
         let groups: [Group]
         let rollout: Rollout?
         let pause: Pause?
+        let leader: String?
+        let maintenance: Maintenance?
     }
 
     /// Nil if the agent does not answer.
@@ -108,7 +111,7 @@ struct RemoteNode {
         let job = try start(["ask", "glm-agent", "status", "--json"])
         if job.wait() == .exited(code: 255) { try job.value() }
         let answers = job.succeeds() || job.wait() == .exited(code: ExitCode.notReady.rawValue)
-        return answers ? try Status(json: JSONValue(parsing: job.output())) : nil
+        return answers ? try Status(json: AgentAnswer(JSONValue(parsing: job.output())).json) : nil
     }
 
     /// The deployment in force. Nil if the agent does not answer, or knows none.
@@ -139,6 +142,18 @@ struct LoginFailure: Error, Hashable, CustomStringConvertible {
 }
 
 extension [RemoteNode] {
+    /// Nil if none of the first nodes has a leader.
+    func statusWithLeader() throws -> RemoteNode.Status? {
+        let jobs = try filter(\.runsAgent).prefix(8).map {
+            try $0.start(["ask", "timeout", "5", "glm-agent", "status", "--json"])
+        }
+        // `upgrade` and `uninstall` must also work on an agent that is broken.
+        return jobs.compactMap { job -> RemoteNode.Status? in
+            _ = job.wait()
+            return try? RemoteNode.Status(json: AgentAnswer(JSONValue(parsing: job.output())).json)
+        }.first { $0.leader != nil }
+    }
+
     func surveyedAgain() throws -> [RemoteNode] {
         try zip(self, map { try $0.start(["survey"]) }.values()).map { try $0.knowing($1) }
     }
@@ -165,12 +180,12 @@ extension RemoteNode {
     /// that `isEnough`. With `settles`, each node first completes the step of a command that was interrupted.
     static func reach(
         _ entries: [NodeEntry], with ssh: String, mayBeLocal: Bool = true, settles: Bool = false,
-        until isEnough: (RemoteNode) -> Bool = { _ in false }
+        asksAgent: Bool = false, until isEnough: (RemoteNode) -> Bool = { _ in false }
     ) throws -> (nodes: [RemoteNode], failures: [LoginFailure]) {
         let loop = try Loop()
         var untried = entries.map { ways(to: $0, with: ssh, mayBeLocal: mayBeLocal, loop)[...] }
         func ask(_ index: Int) throws -> ShellJob? {
-            try untried[index].first?.start(settles ? ["settle"] : [], ["survey"])
+            try untried[index].first?.start(settles ? ["settle"] : [], ["survey"], asksAgent ? ["survey_agent"] : [])
         }
         var jobs = try entries.indices.map(ask)
         var nodes = entries.map { _ in RemoteNode?.none }

@@ -6,6 +6,7 @@ import AgentRuntime
 import Base
 import ClusterState
 import EventLoop
+import Profiles
 import YAML
 
 /// The lines of an agent.yaml. Changes keep the comments of the operator.
@@ -161,6 +162,13 @@ struct SharedConfiguration {
         try? AgentConfiguration(text: text.lines.text, profile: named["profile_file"]?.bytes ?? []).allowance
     }
 
+    /// A deployment may also spell its key out.
+    func fingerprint(with deployment: Deployment) -> FileFingerprint {
+        let path = deployment.profile.routerKeyFile
+        let key = path == nil ? deployment.profile.routerKey : apiKey?.keyText
+        return FileFingerprint(text: text.lines.text, key: key, keyFile: path)
+    }
+
     /// The files that a node should have, by their paths. `current` is what the node has now.
     func files(replacing current: SharedConfiguration?, adding lines: [String] = []) -> [String:
         NodeFile]
@@ -204,6 +212,7 @@ extension NodeFile {
 
     /// The content as a secret. The agent ignores white space around it.
     var key: [ArraySlice<UInt8>] { bytes.split { " \t\r\n".utf8.contains($0) } }
+    var keyText: String { String(decoding: Array(key.joined()), as: UTF8.self) }
 }
 
 /// The removed lines with `-`, and the added lines with `+`, each with its number.

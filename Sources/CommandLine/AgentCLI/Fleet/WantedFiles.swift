@@ -47,9 +47,10 @@ struct WantedFiles {
 
     private func keyOfNodes() throws -> NodeFile? {
         guard let path = shared.text.namedPaths["api_key_file"] else { return nil }
+        // A node that has missed a change has no say.
         let keys = facts.installed.compactMap { node in
             node.files[path].map { (node: node.name, file: $0) }
-        }
+        }.filter { facts.cluster?.state.isReplaced(key: FileFingerprint.of($0.file.keyText)) != true }
         let groups = keys.grouped(by: \.file.key).map {
             $0.members.map(\.node).joined(separator: ", ")
         }
@@ -59,7 +60,7 @@ struct WantedFiles {
                 whatToDo:
                     "Nothing was changed. Run this command where the right key is beside the file.")
         }
-        return facts.confirm { $0.files[path] != nil } ? keys.first?.file : nil
+        return facts.confirm { keys.map(\.node).contains($0.name) } ? keys.first?.file : nil
     }
 
     private func checkKey() throws {
@@ -71,39 +72,6 @@ struct WantedFiles {
                 : "the key must be one word of at least 8 characters"
             throw file.error("api_key_file", "\(problem); create it with: (umask 077; openssl rand -hex 32 > \(path))")
         }
-        guard let key = keyChecksum, let node = facts.nodes.first(where: { $0.record.replacedKeys.contains(key) })
-        else { return }
-        throw CommandFailure(
-            """
-            the API key in \(path ?? file.path) was replaced, as \(node.name) records, \
-            so it must not become valid again
-            """,
-            whatToDo:
-                """
-                Nothing was changed. Delete your copy of the key: this command then keeps that of the nodes. \
-                Or make a new key.
-                """
-        )
-    }
-
-    private var keyChecksum: String? { Self.checksum(of: shared.apiKey, orIn: file.deployment) }
-
-    /// A deployment may also spell its key out.
-    private static func checksum(of key: NodeFile?, orIn deployment: Deployment?) -> String? {
-        if let key { return sha256(bytes: Array(key.key.joined())) }
-        return deployment?.profile.routerKeyFile == nil ? deployment?.profile.routerKey.map { sha256($0) } : nil
-    }
-
-    /// The checksum of the last key that a node has had.
-    private func lastKey(on node: NodeFacts) -> String? {
-        Self.checksum(of: node.present?.apiKey, orIn: node.allowance?.deployments.first) ?? node.record.droppedKey
-    }
-
-    private func replacedKeys(on node: NodeFacts) -> Set<String> {
-        guard let new = keyChecksum, let old = lastKey(on: node), old != new else {
-            return node.record.replacedKeys
-        }
-        return node.record.replacedKeys.union([old])
     }
 
     // MARK: - Earlier deployments
@@ -146,10 +114,6 @@ struct WantedFiles {
     /// `cordons` are the nodes that the plan cordons.
     func changes(cordons: [String]) throws -> [NodeChange] {
         let former = formerDeployments()
-        let keys = facts.nodes.reduce(into: [:]) { $0[$1.name] = replacedKeys(on: $1) }
-        let commonKeys = Set(keys.values.joined()).filter { key in
-            facts.confirm { keys[$0.name]?.contains(key) == true }
-        }
         let uncordoned = file.whole.nodes.map(\.node).filter { node in
             facts.cluster.map { $0.state.cordon(of: node) == nil } == true
         }.map(\.name)
@@ -170,8 +134,6 @@ struct WantedFiles {
             try checkReplacement(of: files, on: node)
 
             var record = node.record
-            record.replacedKeys = commonKeys.union(keys[node.name] ?? [])
-            record.droppedKey = keyChecksum == nil ? lastKey(on: node) : nil
             record.cordons = record.cordons.subtracting(uncordoned).union(cordons)
             if record != node.record { files[ApplyRecord.path] = record.file }
             files.merge(node.program) { $1 }

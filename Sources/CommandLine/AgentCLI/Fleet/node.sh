@@ -76,11 +76,18 @@ survey() {
     printf '%s\n' "address=$address" "port=$port" "user=${SUDO_USER:-root}" "architecture=$(uname -m)" \
         "program=$(command -v glm-agent)" "version=$(glm-agent version)" "rsync=$(command -v rsync)" \
         "package=$(package)" "runtime=$(command -v docker podman nerdctl | head -n 1)" \
-        "holder=$(holder)" "configuration=$(describe $configuration)" \
+        "holder=$(holder)" "now=$(date +%s)" "configuration=$(describe $configuration)" \
         "addresses=$(ip -o address | sed -E 's|.* inet6? ([^ /]*).*|\1|' | tr '\n' ' ')"
     [ -d /run/systemd/system ] || return 0
     printf '%s\n' "unit=$(unit ActiveState)" "enabled=$(unit UnitFileState)" \
         "started=$(date +%s -d "$(unit ExecMainStartTimestamp)")"
+}
+
+# Adds the facts that only the agent knows. A frozen agent must not delay the command.
+survey_agent() {
+    local status
+    status=$(ask timeout 3 glm-agent status --json 2>/dev/null) || [ $? = 3 ] || return 0
+    if grep -q '"ok": true' <<<"$status"; then echo agent=led; else echo agent=leaderless; fi
 }
 
 # describe PATH… prints a line for each file: mode, time of change, SHA-256, and a small content in hexadecimal.
@@ -241,7 +248,7 @@ restart() {
 activate() {
     local before since code=10
     use_stage "$1"
-    # A router that has started before this time has the old key.
+    # A router of 2.1 that has started before this time has the old key.
     [ "${1##*/}" != new ] || [ ! -d "$1" ] || find "$1" -type f -exec touch {} +
     before=$(unit ActiveState) since=$(date +%s)
     if place "$1" "${@:5}" && restart "$3" "$4"; then return; fi

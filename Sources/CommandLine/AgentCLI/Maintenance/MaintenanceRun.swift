@@ -95,6 +95,10 @@ struct MaintenanceRun {
         try waitForDoctor(on: finished)
         record.done += finished.map { NodeID($0) }
         try save()
+        // The lease of the maintenance protects a node without the lock.
+        do { try invocation.lock.renew(on: hosts.filter { finished.contains($0.name) }, for: "maintain") } catch {
+            console.warn(["a node stays without the lock: \(CommandFailure(wrapping: error).reason)"])
+        }
         for result in results { _ = try result.get() }
     }
 

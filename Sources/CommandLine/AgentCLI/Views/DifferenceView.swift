@@ -9,7 +9,12 @@ struct DifferenceView {
     let answer: DeploymentDifference
     var screen = Screen()
 
-    var text: String { (settings + answer.groups.flatMap { [""] + describe($0) }).text }
+    /// A group without a step in the preview stays stopped, so its whole command is not shown.
+    func text(beside preview: Preview) -> String {
+        let touched = preview.steps.map(\.group)
+        let groups = answer.groups.filter { $0.change != .starts || touched.contains($0.group) }
+        return (settings + groups.flatMap { [""] + describe($0, hasStep: touched.contains($0.group)) }).text
+    }
 
     /// One line for each changed setting.
     var settings: [String] {
@@ -23,9 +28,10 @@ struct DifferenceView {
         return lines
     }
 
-    private func describe(_ group: DeploymentDifference.Group) -> [String] {
+    private func describe(_ group: DeploymentDifference.Group, hasStep: Bool) -> [String] {
         let name = group.group
         switch group.change {
+        case .none where hasStep: return ["\(name) keeps its command, but the change of another group restarts it"]
         case .none: return ["\(name) is unchanged: every byte of its launch stays the same"]
         case .ends: return ["\(name) ends: the new deployment has no such group"]
         case .starts, .restarts:

@@ -16,7 +16,7 @@ struct FleetPlanView {
         }
         let key = plan.target.profile.routerKey
         if old.profile.routerKey != nil, key == nil {
-            lines.append("the routers no longer demand a key")
+            lines.append("warning: the routers no longer demand a key")
         } else if old.profile.routerKey != key || !plan.staleRouters.isEmpty {
             lines.append(
                 """
@@ -45,6 +45,7 @@ struct FleetPlanView {
         case .startAgents(let nodes): "the agent starts on \(list(nodes))"
         case .changeFiles(let node): "\(node) replaces its files"
         case .planAgain: "the agents tell what runs, and a second plan follows"
+        case .record: "the cluster records the file as the one in force"
         case .join(let nodes):
             list(
                 nodes.map {
@@ -69,11 +70,22 @@ extension Revision {
     }
 }
 
-extension ReplicatedState {
-    /// A warning for each revision that this deployment takes back.
-    func undoWarnings(_ new: Deployment) -> [String] {
-        revisions(undoneBy: new).map {
-            "this undoes \($0.revision.signature) (\($0.settings.joined(separator: ", ").shortened(to: 200).printable))"
-        }
+extension FileChange {
+    var signature: String { "the change of \(author?.name.printable ?? "an operator") at \(time)" }
+}
+
+extension StepBack {
+    var text: String {
+        func list(_ names: [String]) -> String { names.joined(separator: ", ").printable }
+        let what =
+            switch self {
+            case .undoes(let past, let names): "this undoes \(past.signature) (\(list(names)))"
+            case .repeats(let past):
+                "\(past.signature) had these settings, and has failed (\(list(past.settings.map(\.setting))))"
+            case .removedNode(let node): "\(node) was removed from the cluster, and gets its secrets again"
+            case .keyReplacedOutsideHistory: "this API key was replaced, and becomes valid again"
+            case .unknown(let names): "no agent tells the history, so this may be an earlier value (\(list(names)))"
+            }
+        return "step back: \(what)"
     }
 }

@@ -9,6 +9,7 @@ import Node
 struct PreviewView {
     let preview: Preview
     var screen = Screen()
+    var changesKey = false
 
     var text: String {
         let stuck = preview.stuck.map(\.name).joined(separator: ", ")
@@ -60,7 +61,7 @@ struct PreviewView {
             return "the service is down now, and "
                 + (preview.servesAtEnd ? "is back after these steps" : "this order alone does not bring it back")
         }
-        guard preview.interrupts else { return "no time" }
+        guard preview.interrupts else { return changesKey ? "each client, until it sends the new key" : "no time" }
         if let old = preview.closedEndpoint {
             return screen.styled("always at the old endpoint \(old)", .bad)
         }
@@ -75,5 +76,24 @@ struct PreviewView {
         let waits = count > 0 && preview.servesAtEnd && preview.steps.contains { $0.kind == .drain }
         let drain = ", plus the time that running requests need; --at-once cuts them"
         return screen.styled(text + (waits ? drain : ""), .bad)
+    }
+}
+
+/// The first lines of every preview. The nodes tell two clusters of the same name apart.
+func previewHeading(cluster: String, nodes: [String], isPaused: Bool) -> String {
+    let more = nodes.count > 6 ? " and \(nodes.count - 6) more" : ""
+    let pause = "warning: the cluster is paused. Until `glm-agent resume`, nothing is repaired or rolled back\n"
+    return "cluster \(cluster) on \(nodes.prefix(6).joined(separator: ", "))\(more)\n" + (isPaused ? pause : "")
+}
+
+extension ClusterStatus {
+    var heading: String { previewHeading(cluster: cluster, nodes: members.map(\.node), isPaused: pause != nil) }
+}
+
+extension [RemoteNode] {
+    func heading() throws -> String {
+        let cluster = compactMap { $0.configurationText?.scalar("cluster") }.first(where: \.isSafeName)
+        return previewHeading(
+            cluster: cluster ?? "without a name", nodes: map(\.name), isPaused: try statusWithLeader()?.pause != nil)
     }
 }

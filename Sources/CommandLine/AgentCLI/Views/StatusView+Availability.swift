@@ -18,7 +18,7 @@ extension StatusView {
             case false?: (screen.styled("no", .bad), summary.or("no group is planned"))
             case nil where status.unverified != nil:
                 (screen.styled("unverified", .attention), status.unverified?.printable ?? "")
-            case nil where status.takesRequests:
+            case nil where status.takesRequests && status.endpoint != nil && status.quorum.ok:
                 (screen.styled("unknown", .attention), "the address of `endpoint` is not tested yet")
             case nil: (screen.styled("unknown", .attention), unknownRoles)
             }

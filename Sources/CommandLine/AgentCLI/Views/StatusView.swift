@@ -19,28 +19,29 @@ struct StatusView {
 
     /// The most important part comes first, because a live view cuts the text at the height of the terminal.
     var text: String {
-        // The summary already shows the first reason.
-        let list = status.reasons.count > 1 ? reasons : []
-        return paragraphs(summary(isShort: false), list, table(of: status.groups), routers, members, notes, page)
+        paragraphs(briefing, summary(isShort: false), reasons, table(of: status.groups), routers, members, notes, page)
     }
 
-    /// The whole text. If it is higher than the screen, the summary comes again at the end.
+    /// The whole text. If it is higher than the screen, its beginning comes again at the end.
     func text(rows: Int) -> String {
         let whole = text
         guard whole.fitted(to: screen.width ?? 120).count > rows, !status.ready || status.fallback != nil
         else { return whole }
-        return whole + "\n" + Array(summary(isShort: false).prefix(2)).text
+        return whole + "\n" + (briefing.isEmpty ? Array(summary(isShort: false).prefix(2)) : briefing).text
     }
 
     /// The text for small terminals: one line per group, those with the most serious problems first, and then the
     /// details.
     var sortedText: String {
         // Lines that are cut here appear in full below.
-        let head = (summary(isShort: true) + overview).map(cut)
+        let facts = summary(isShort: true)
+        let head = briefing + ((briefing.isEmpty ? facts : Array(facts.prefix(3))) + overview).map(cut)
         return paragraphs(head, reasons, table(of: sortedGroups), routers, members, notes, page)
     }
 
     // MARK: - Parts
+
+    private var briefing: [String] { status.briefing?.lines ?? [] }
 
     private func summary(isShort: Bool) -> [String] {
         var rows: [(String, String)] = [
@@ -65,14 +66,15 @@ struct StatusView {
         return (rows + weights + endpoint + maintenance).map { "\($0.0.padded(to: 8))  \($0.1)" }
     }
 
-    /// Whether the cluster is ready. If not, the most important reason follows. The complete list of reasons is below.
+    /// Whether the cluster is ready. An agent of 2.1 sends no briefing, so its first reason follows.
     private var ready: String {
         if status.ready, let fallback = status.fallback {
             return screen.styled("no", .attention)
                 + " (a fallback runs in place of the wanted \(fallback.wantedProfile.printable))"
         }
         if status.ready { return screen.styled("yes", .good) }
-        return screen.styled("no", .bad) + (status.reasons.first.map { " (\($0.printable))" } ?? "")
+        let reason = briefing.isEmpty ? status.reasons.first : nil
+        return screen.styled("no", .bad) + (reason.map { " (\($0.printable))" } ?? "")
     }
 
     /// A note tells who has ordered the pause, and what the leader would do.
@@ -198,9 +200,8 @@ struct StatusView {
     /// than the end of a process.
     private func lastFailure(of group: ClusterStatus.Group) -> [String] {
         guard let failure = group.lastFailure else { return [] }
-        let head =
-            "last failure: generation \(failure.generation), \(failure.why), "
-            + "\(screen.age(of: failure.time)) ago"
+        let why = group.why.contains(failure.why) ? "" : "\(failure.why), "
+        let head = "last failure: generation \(failure.generation), \(why)\(screen.age(of: failure.time)) ago"
         guard let diagnosis = failure.diagnosis, !FailureKind.ends.contains(diagnosis.kind) else {
             let last = failure.logTail.last
             return [head] + (last.map { ["its log ends: \($0.shortened(to: 160))"] } ?? [])
@@ -224,7 +225,16 @@ struct StatusView {
         return [screen.styled("ROUTERS", .heading)] + screen.lines(table)
     }
 
-    private var reasons: [String] { section("NOT READY BECAUSE", status.reasons.map(\.printable)) }
+    /// The reasons that no other part shows.
+    private var reasons: [String] {
+        let rows = status.allGroups.filter { $0.state != .ready }.map { "\($0.name) " } + ["the router is "]
+        let rest = status.reasons.dropFirst(briefing.isEmpty ? 1 : 0).filter { reason in
+            let isFirst = status.briefing.map { reason.lowercased().hasPrefix($0.cause.lowercased().dropLast()) }
+            let isOfQuorum = status.quorum.why.map { reason.contains($0) }
+            return isFirst != true && isOfQuorum != true && !rows.contains(where: reason.hasPrefix)
+        }
+        return section("NOT READY BECAUSE", rest.map(\.printable))
+    }
 
     /// A group that was removed has no row, so its predecessor appears here.
     private var notes: [String] {

@@ -108,12 +108,16 @@ struct WhyView {
 
 extension ProblemsAnswer {
     /// The output of `glm-agent why` without a group.
-    func text(on screen: Screen) -> String {
-        let texts = problems.map { problem in
+    func text(on screen: Screen, showsDetails: Bool = false) -> String {
+        let shown = problems.filter { showsDetails || $0.isDetail != true }
+        let more = "More: glm-agent why \(briefing?.groups.first ?? "-v")\n"
+        var texts = briefing.map { [$0.lines.text] } ?? []
+        texts += shown.map { problem in
             let style: Style = problem.severity == .error ? .bad : .attention
             let head = "\(screen.styled(problem.severity.rawValue, style)): \(problem.title)"
             return ([head] + problem.sentences.map { "  \($0.printable)" }).text
         }
+        if shown.count < problems.count { texts.append(more) }
         return texts.joined(separator: "\n").or("No problem is known.\n")
     }
 }

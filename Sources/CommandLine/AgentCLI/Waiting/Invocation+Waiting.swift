@@ -25,9 +25,9 @@ extension OptionSpec {
 extension Invocation {
     /// Shows the preview of an order, asks if it interrupts the service, gives it, and waits until its goal is reached.
     /// `goal` makes the goal from the answer and the status before the order. Without one, the command does not wait.
-    /// `warnings` need a yes too. `afterYes` runs just before the order is given.
+    /// `settings` are the lines about a new deployment. `afterYes` runs just before the order is given.
     func order(
-        _ path: String, _ order: OrderBody, warnings: [String] = [],
+        _ path: String, _ order: OrderBody, settings: [String] = [], stepsBack: [StepBack] = [],
         until goal: ((_ answer: OrderAnswer, _ before: ClusterStatus) throws -> any Goal)? = nil,
         afterYes: () throws -> Void = {}
     ) throws -> ExitCode {
@@ -40,15 +40,19 @@ extension Invocation {
             for: before.leader == nil ? .zero : Follower.stallTimeout
         ) { try control.post(path, body) }
         let view = PreviewView(preview: dryRun.preview, screen: console.screen)
-        if arguments.has(.preview) { return show(dryRun) { _ in view.text } }
+        if arguments.has(.preview) { return show(dryRun) { _ in before.heading + view.text } }
         let interrupts = dryRun.preview.interrupts
         if let consent {
             if interrupts, !consent.interrupts, !arguments.has(.yes) {
                 throw CommandFailure.outdatedPreview
             }
         } else {
-            prose?.show(view.text + (arguments.has(.yes) ? warnings.text : ""))
-            let reasons = warnings + (interrupts ? ["this order interrupts the service"] : [])
+            prose?.show(before.heading + settings.text + view.text + stepsBack.map(\.text).text)
+            try requireConsent(to: stepsBack)
+            var reasons = interrupts ? ["this order interrupts the service"] : []
+            if before.pause != nil, body.deployment != nil, !dryRun.preview.steps.isEmpty {
+                reasons.append("this change has no rollback during the pause")
+            }
             if !reasons.isEmpty, !arguments.has(.yes) {
                 guard try confirms(reasons.joined(separator: "; ")) else { return .failure }
                 let again: PreviewAnswer = try control.post(path, body)

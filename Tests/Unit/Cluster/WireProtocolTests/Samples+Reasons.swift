@@ -346,6 +346,8 @@ extension Sample {
         var report = NodeReport(node: NodeID("n2"), applied: .zero, shards: [])
         report.addressTest = AddressTest(holder: NodeID("n1"))
         report.addressTest?.failure = "timed out"
+        report.agent = AgentReport(version: "2.2.0")
+        report.agent?.otherSettings = ["firewall"]
         return report
     }
 

@@ -149,6 +149,9 @@ extension Sample {
         Sample("maintain", order: .maintain(.save(maintenance))),
         Sample("pause", order: .pause(for: .seconds(600))),
         Sample("resume", order: .resume),
+        Sample(
+            "record a file",
+            order: .recordFile(AppliedFile(FileFingerprint(settings: [NamedValue("api_key", "0a")], keyFile: "/k")))),
         Sample("record", order: .record(.drill("kill-shard", target: "decode-0/1"))),
     ]
 
@@ -192,6 +195,10 @@ extension Sample {
             changed { $0.badTimes = [BadTimeRecord(id: InstanceID(prefill.name, generation), value: BadTime())] }
         ),
         ("requests fail", changed { $0.userFailures = 25 }),
+        (
+            "a file in force",
+            changed { $0.record(AppliedFile(FileFingerprint(settings: [], keyFile: nil)), Stamp(time)) }
+        ),
         ("a failed return", changed { $0.fallback.failedReturns = 1 }),
     ]
 

@@ -56,6 +56,8 @@ struct FleetBench {
             file, FleetFacts(nodes: file.whole.nodes.map(facts), cluster: cluster), newSecret: NodeFile("secret".utf8))
     }
 
+    func stepsBack(of file: ClusterFile) throws -> String { try plan(file).stepsBack.map(\.text).text }
+
     func refusal(of file: ClusterFile) -> String {
         do { return "none: \(try plan(file).steps)" } catch { return "\(error)" }
     }
@@ -99,6 +101,7 @@ struct FleetBench {
         case .cordon(let nodes): order(nodes.map { .cordon($0, .cordon) })
         case .drain(let nodes): order(nodes.map { .cordon($0, .drain) })
         case .join(let nodes): order(nodes.map { .members(.add($0)) })
+        case .record: order([.recordFile(plan.applied)])
         case .deploy: order([.apply(plan.target)])
         case .forget(let node), .remove(let node):
             order([.members(.remove(node, isForced: true))])

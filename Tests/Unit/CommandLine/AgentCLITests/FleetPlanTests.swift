@@ -2,11 +2,11 @@
 
 import AgentRuntime
 import Base
-import ClusterState
 import Planning
 import Testing
 
 @testable import AgentCLI
+@testable import ClusterState
 
 @Suite struct FleetPlanTests {
     private let first: ClusterFile
@@ -90,13 +90,13 @@ import Testing
         #expect(bench.refusal(of: first).contains("on node-1, this file needs"))
     }
 
-    @Test func `a replaced key does not return, even after all nodes were replaced`() throws {
+    @Test func `a replaced key is a step back, even after all nodes were replaced`() throws {
         var bench = start
         try bench.apply(FleetBench.file(key: "second-key"))
-        #expect(bench.refusal(of: first).contains("was replaced"))
+        #expect(try bench.stepsBack(of: first).contains("api_key"))
         try bench.apply(FleetBench.file(nodes: [1, 2, 5, 6], key: nil))
         #expect(bench.disks["node-5"]?[FleetBench.keyPath]?.text == "second-key")
-        #expect(bench.refusal(of: try FleetBench.file(nodes: [5, 6])).contains("was replaced"))
+        #expect(try bench.stepsBack(of: FleetBench.file(nodes: [5, 6])).hasSuffix("(api_key)\n"))
     }
 
     @Test func `a time without a key does not bring an old key back`() throws {
@@ -107,7 +107,7 @@ import Testing
                 shared: SharedConfiguration(text: ConfigurationText(text, origin: "")),
                 whole: AgentConfiguration(text: text, profile: [])))
         try bench.apply(FleetBench.file(key: "second-key", "api_key_file: other"))
-        #expect(bench.refusal(of: first).contains("was replaced"))
+        #expect(try bench.stepsBack(of: first).contains("api_key"))
     }
 
     @Test func `one node does not choose the key of the others`() throws {
@@ -144,12 +144,68 @@ import Testing
     @Test func `a stale file names the revision that it undoes, also beside an edit of its own`() throws {
         var bench = start
         try bench.apply(FleetBench.file("model_path: /data/next"))
-        let warnings = bench.state.undoWarnings(try FleetBench.file("preflight: off").deployment)
         #expect(
-            warnings == [
-                "this undoes revision 2 of user alice at \(StatusSamples.now) (model_path)"
-            ])
-        #expect(bench.state.undoWarnings(try FleetBench.file("model_path: /data/third").deployment) == [])
+            try bench.stepsBack(of: FleetBench.file("preflight: off"))
+                == "step back: this undoes revision 2 of user alice at \(StatusSamples.now) (model_path)\n")
+        #expect(try bench.stepsBack(of: FleetBench.file("model_path: /data/third")) == "")
+    }
+
+    @Test(arguments: [true, false])
+    func `a stale file names the token, the firewall and the node that it brings back`(hasHistory: Bool) throws {
+        let hash = String(repeating: "a", count: 64)
+        let stale = try FleetBench.file("access: {tokens: [{name: ci, role: change, sha256: \(hash)}]}")
+        let newest = try FleetBench.file(nodes: [1, 2, 3], "firewall: apply")
+        var bench = start
+        try bench.apply(stale)
+        if !hasHistory { (bench.state.file, bench.state.fileChanges) = (nil, []) }
+        #expect(try bench.stepsBack(of: newest) == "")
+        try bench.apply(newest)
+        #expect(try bench.stepsBack(of: stale).hasSuffix("(firewall, access.tokens[ci], nodes[node-4])\n"))
+        let renamed = try FleetBench.file("access: {tokens: [{name: other, role: change, sha256: \(hash)}]}")
+        #expect(try bench.stepsBack(of: renamed).contains("access.tokens[other]"))
+        bench.state = ReplicatedState()
+        #expect(try bench.stepsBack(of: stale).contains("no agent tells"))
+    }
+
+    @Test func `a file that has failed is named, also beside another edit, until it has worked`() throws {
+        var bench = start
+        let bad = try FleetBench.file("firewall: apply")
+        var applied = try bench.plan(bad).applied
+        applied.hasFailed = true
+        bench.order([.recordFile(applied)])
+        #expect(try bench.plan(first).steps == [.awaitGroups])
+        #expect(try bench.stepsBack(of: FleetBench.file(key: "second-key", "firewall: apply")).contains("has failed"))
+        try bench.apply(bad)
+        try bench.apply(first)
+        #expect(try !bench.stepsBack(of: bad).contains("has failed"))
+    }
+
+    @Test func `a changed setting that returns to its default is a step back`() throws {
+        var bench = try FleetBench(FleetBench.file("firewall: check"))
+        try bench.apply(FleetBench.file("firewall: apply"))
+        #expect(try bench.stepsBack(of: first).contains("(firewall)"))
+    }
+
+    @Test func `a key that was replaced by hand is a step back`() throws {
+        var bench = start
+        for node in all { bench.disks[node]?[FleetBench.keyPath] = NodeFile("second-key".utf8) }
+        #expect(try bench.stepsBack(of: first).contains("this API key was replaced"))
+        #expect(try bench.stepsBack(of: FleetBench.file(key: "second-key")) == "")
+    }
+
+    @Test func `the loss of a new webhook is a step back, and its edit is none`() throws {
+        var bench = start
+        try bench.apply(FleetBench.file("notify: [{url: \"https://example.org/a\"}]"))
+        #expect(try bench.stepsBack(of: first).contains("(notify["))
+        #expect(try bench.stepsBack(of: FleetBench.file("notify: [{url: \"https://example.org/b\"}]")) == "")
+    }
+
+    @Test func `a node that has missed a new key gets it from the others`() throws {
+        var bench = start
+        try bench.apply(FleetBench.file(key: "second-key"))
+        bench.disks["node-1"] = start.disks["node-1"]
+        try bench.apply(FleetBench.file(key: nil))
+        #expect(bench.disks["node-1"]?[FleetBench.keyPath]?.text == "second-key")
     }
 
     @Test func `no key is in what a node gets before the yes`() throws {

@@ -33,7 +33,7 @@ import Testing
         // The notes and the reasons, each with an empty line and a title above.
         #expect(
             text.split(separator: "\n", omittingEmptySubsequences: false).count
-                == plain.split(separator: "\n", omittingEmptySubsequences: false).count + 7)
+                == plain.split(separator: "\n", omittingEmptySubsequences: false).count + 6)
         #expect(text.contains("ready     no (\(tamed))"))
     }
 

@@ -4,6 +4,7 @@ import Base
 import Membership
 import Supervision
 @testable import Node
+import GoldenFiles
 import Testing
 
 @testable import AgentCLI

@@ -77,7 +77,7 @@ import Testing
         let shown = lines.map { $0.split(separator: " ").first.map(String.init) ?? "" }
         let title = try #require(shown.firstIndex(of: "GROUP"))
         #expect(shown[(title + 1)...].prefix(4) == ["prefill-1", "prefill-0", "decode-0", "router"], "\(printed.out)")
-        #expect(shown.contains("NOT"), "the details follow: \(printed.out)")
+        #expect(shown.contains("GROUPS"), "the details follow: \(printed.out)")
     }
 
     /// Common sizes of terminals, and a very small one.

@@ -4,6 +4,7 @@ import Base
 import EventLoop
 import Glibc
 import Profiles
+import GoldenFiles
 import Testing
 
 @testable import AgentCLI

@@ -6,6 +6,7 @@ import ClusterState
 import Membership
 import Supervision
 @testable import Node
+import GoldenFiles
 import Testing
 
 @testable import AgentCLI

@@ -1,0 +1,34 @@
+// Makes the fingerprints of a file. The agent and `apply` must get the same ones.
+
+import Ascend
+import Base
+public import ClusterState
+import Profiles
+import YAML
+
+extension FileFingerprint {
+    /// `text` is that of an agent.yaml. Comments, layout, the order of lists and the lines of one node do not count.
+    public init(text: String, key: String?, keyFile: String?) {
+        let fields = AgentConfiguration.sharedFields(in: text).flatMap { Self.settings(in: $0.value, named: $0.name) }
+        let ofKey = key.map { [NamedValue(Self.keyName, Self.of($0))] } ?? []
+        self.init(settings: ofKey + fields.sorted { $0.name < $1.name }, keyFile: keyFile)
+    }
+
+    public static func of(_ value: String) -> String { String(sha256(value).prefix(digits)) }
+
+    private static func settings(in node: YAMLNode, named name: String) -> [NamedValue] {
+        let name = String(decoding: name.utf8.prefix(nameLimit - 4), as: UTF8.self)
+        switch node.content {
+        case .scalar(let scalar): return [NamedValue(name, of(scalar.text))]
+        case .map(let members): return members.flatMap { settings(in: $0.value, named: "\(name).\($0.name)") }
+        case .list(let entries):
+            return entries.map { entry in
+                let fields = settings(in: entry, named: "").filter { $0.name != ".name" }
+                let value = of(fields.map { $0.name + $0.value }.sorted().joined())
+                // The URL of a webhook is a secret, so it cannot name its entry.
+                let word = (entry["name"] ?? entry["address"] ?? entry).scalarText ?? ""
+                return NamedValue("\(name.prefix(30))[\(word.isSafeName ? word[...] : value.prefix(6))]", value)
+            }
+        }
+    }
+}

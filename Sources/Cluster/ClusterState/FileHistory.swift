@@ -1,0 +1,107 @@
+// What is in force besides the deployment: the other settings of agent.yaml, its nodes, and the API key. `apply` copies
+// them to the nodes, and then records their fingerprints here. The state never has their values.
+
+public import Base
+import CBOR
+public import Planning
+import Profiles
+
+/// The fingerprint of each setting of a file. An entry of a list is a setting of its own, such as `nodes[node-5]`.
+public struct FileFingerprint: WireDocument, Hashable, Sendable {
+    public static let keyName = "api_key"
+    /// The number of hexadecimal digits of a SHA-256 that a fingerprint keeps.
+    public static let digits = 16
+    public static let nameLimit = 100
+
+    public let settings: [NamedValue]
+    /// Where the routers read the key. Nil if they demand none, or if the deployment spells it out.
+    public let keyFile: String?
+
+    public init(settings: [NamedValue], keyFile: String?) {
+        self.settings = settings
+        self.keyFile = keyFile
+    }
+
+    public var key: String? { settings.first { $0.name == Self.keyName }?.value }
+
+    public func changes(from old: FileFingerprint) -> [SettingChange] {
+        let (before, after) = (old.values, values)
+        return (old.settings + settings).map(\.name).uniqued.filter { before[$0] != after[$0] }.map {
+            SettingChange(setting: $0, old: before[$0], new: after[$0])
+        }
+    }
+
+    private var values: [String: String] { Dictionary(settings.map { ($0.name, $0.value) }) { $1 } }
+
+    var isWithinLimits: Bool {
+        settings.allSatisfy { $0.name.utf8.count <= Self.nameLimit && $0.value.utf8.count <= Self.digits }
+    }
+}
+
+/// What `apply` reports when it has copied a file to the nodes.
+public struct AppliedFile: WireDocument, Hashable, Sendable {
+    public let file: FileFingerprint
+    /// What the nodes had before. It counts only while nothing is in force.
+    public var former: FileFingerprint?
+    /// Whether an agent did not work with it, so that the nodes have their old files again.
+    public var hasFailed = false
+
+    public init(_ file: FileFingerprint, former: FileFingerprint? = nil) {
+        self.file = file
+        self.former = former
+    }
+
+    /// A leader of 2.1 records only this.
+    var event: RecordedOrder { .external(hasFailed ? "a file that has failed" : "a file that is now in force") }
+}
+
+/// One entry of the history.
+public struct FileChange: WireDocument, Hashable, Sendable {
+    public let number: UInt64
+    /// The revision of the deployment that was in force then.
+    public let revision: UInt64
+    public let time: WallTime
+    public let author: Requester?
+    /// The values are fingerprints. Empty for the first file.
+    public let settings: [SettingChange]
+    public let hasFailed: Bool
+
+    var replacesKey: Bool { settings.contains { $0.setting == FileFingerprint.keyName } }
+}
+
+extension SettingChange {
+    public var isOfNode: Bool { setting.hasPrefix("nodes[") }
+}
+
+extension ReplicatedState {
+    private static let fileHistoryLimit = 100
+    private static let settingsPerChange = 40
+
+    /// The fingerprint of the key that the routers must read from their file. Nil if none is known.
+    public var keyInForce: String? {
+        guard let path = file?.keyFile, path == deployment?.profile.routerKeyFile else { return nil }
+        return file?.key
+    }
+
+    /// Whether the key with this fingerprint was in force earlier.
+    public func isReplaced(key: String) -> Bool {
+        key != file?.key && fileChanges.contains { $0.settings.contains { $0.old == key } }
+    }
+
+    mutating func record(_ applied: AppliedFile, _ stamp: Stamp) {
+        guard applied.file != file else { return }
+        let all = (file ?? applied.former).map(applied.file.changes) ?? []
+        // A long list loses its nodes first, because the roster remembers them too.
+        let settings = all.filter { !$0.isOfNode } + all.filter(\.isOfNode)
+        fileChanges.append(
+            FileChange(
+                number: (fileChanges.last?.number ?? 0) + 1, revision: revision, time: stamp.wall,
+                author: stamp.askedBy, settings: Array(settings.prefix(Self.settingsPerChange)),
+                hasFailed: applied.hasFailed))
+        file = applied.hasFailed ? file ?? applied.former : applied.file
+        note(stamp, .ordered(applied.event))
+        guard fileChanges.count > Self.fileHistoryLimit else { return }
+        // A replaced key may have leaked, so it is remembered longest.
+        fileChanges.remove(at: fileChanges.prefix(Self.fileHistoryLimit / 2).firstIndex { !$0.replacesKey } ?? 0)
+    }
+}

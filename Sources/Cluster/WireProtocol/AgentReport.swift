@@ -1,0 +1,45 @@
+// What a node has installed: its program, its file and its API key.
+
+public import Base
+public import CBOR
+public import ClusterState
+
+/// The part of a report that agents send since 2.2.
+public struct AgentReport: Hashable, Sendable {
+    /// The fingerprints of the API keys on a node.
+    public struct Keys: Hashable, Sendable {
+        /// The key that the next router would read. Nil if there is none.
+        public var inFile: String?
+        /// The keys with which its routers were started.
+        public var ofRouters: [InstanceID: String] = [:]
+
+        public init(inFile: String?) { self.inFile = inFile }
+    }
+
+    public let version: String
+    /// The names of the settings in which its file differs from the one in force.
+    public var otherSettings: [String] = []
+    /// The key in force as the node knows it. The next members compare with that key.
+    public var keyInForce: String?
+    public var lacksKey = false
+    /// Whether the history shows that its own key was replaced.
+    public var hasReplacedKey = false
+    public var routersWithOtherKey: [ShardID] = []
+
+    public init(version: String) { self.version = version }
+}
+
+extension AgentReport: CBORRecord {
+    public func write(to output: inout CBORWriter) {
+        output.record(version, otherSettings, keyInForce, lacksKey, hasReplacedKey, routersWithOtherKey)
+    }
+
+    public init(fields: inout CBORReader) throws(CBORError) {
+        version = (try fields.next() as String).printable.shortened(to: 40)
+        otherSettings = (try fields.next() as [String]).prefix(8).map { $0.printable.shortened(to: 100) }
+        keyInForce = (try fields.next() as String?)?.shortened(to: FileFingerprint.digits)
+        lacksKey = try fields.next()
+        hasReplacedKey = try fields.next()
+        routersWithOtherKey = try fields.nextShortened()
+    }
+}

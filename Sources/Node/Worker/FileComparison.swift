@@ -1,0 +1,40 @@
+// Compares the file and the API keys of this node with those in force.
+
+import Base
+import ClusterState
+import Planning
+import Profiles
+import Supervision
+import WireProtocol
+
+struct FileComparison: Sendable {
+    var keys: AgentReport.Keys
+    private var compared: FileFingerprint?
+    private var otherSettings: [String] = []
+
+    init(_ configuration: NodeConfiguration) { keys = .init(inFile: configuration.fingerprint?.key) }
+
+    mutating func see(_ view: NodeView) {
+        guard let inForce = view.agreed.state.file, inForce != compared else { return }
+        compared = inForce
+        // The roster says which nodes are in force, and the key is read again.
+        let ignored = view.configuration.ownFields + ["nodes", FileFingerprint.keyName]
+        otherSettings = (view.configuration.fingerprint?.changes(from: inForce) ?? []).map(\.setting).filter { name in
+            !ignored.contains(String(name.prefix { $0 != "." && $0 != "[" }))
+        }
+    }
+
+    func report(_ node: some NodePart) -> AgentReport {
+        let state = node.state
+        var report = AgentReport(version: node.configuration.version)
+        report.otherSettings = otherSettings
+        guard let key = state.keyInForce else { return report }
+        report.keyInForce = key
+        report.lacksKey = keys.inFile != key
+        report.hasReplacedKey = keys.inFile.map(state.isReplaced) == true
+        report.routersWithOtherKey = state.running.filter { keys.ofRouters[$0.id] ?? key != key }.map {
+            $0.shard(.master)
+        }
+        return report
+    }
+}

@@ -1,0 +1,70 @@
+// Where the routers run while the nodes have different API keys.
+
+import Base
+import ClusterState
+import Node
+import Planning
+import Profiles
+import Testing
+import WireProtocol
+
+@testable import Simulation
+
+@Suite struct KeyInForceTests {
+    @Test func `a second router with another key ends even if no node can take it`() throws {
+        var cluster = try Cluster(.mixed, nodes: 2) {
+            $0.deployment.profile = $0.deployment.profile.demandingKey(in: "/k").scaled(to: [.router: 2])
+        }
+        cluster.settleAndRest()
+        let (first, second) = (cluster.processes(of: "router"), try #require(cluster.processes(of: "router-1").first))
+        var stale = AgentReport.Keys(inFile: "o")
+        stale.ofRouters[second.shard.id] = "o"
+        cluster.simulation.give(.keysRead(.init(inFile: "n")), to: 0)
+        cluster.simulation.give(.keysRead(stale), to: 1)
+        cluster.simulation.invariants.operatorTouched(second.shard.group)
+        let file = FileFingerprint(settings: [NamedValue("api_key", "n")], keyFile: "/k")
+        #expect(try cluster.ask(0, .propose(.recordFile(AppliedFile(file)))).isAccepted)
+        cluster.pass(.seconds(30))
+        #expect(cluster.processes(of: "router") == first && cluster.processes(of: "router-1") == [])
+    }
+
+    @Test func `a router that restarts does not wait for the stopped agent of an engine`() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 4)
+        cluster.settleAndRest()
+        cluster.simulation.crashAgent(0)
+        cluster.pass(.seconds(10))
+        #expect(try cluster.ask(1, .propose(.restart(GroupName("router"), .atOnce))).isAccepted)
+        cluster.wait { $0.processes(of: "router").contains { $0.shard.generation.value == 2 } }
+    }
+
+    /// The router runs on the first node. Each letter of `files` is the key of one node, and `n` has replaced `r`.
+    @Test(arguments: [
+        ("nnnn", "n", 0, false), ("onnn", "n", 0, false), ("nnnn", "o", 0, true), ("onnn", "o", 2, true),
+        ("onon", "o", 1, true), ("ooon", "o", 0, false), ("rrrn", "r", 3, true),
+    ])
+    func `a router with another key is replaced on a node with the right one, unless most have a new one`(
+        files: String, ofRouter: String, node: Int, isReplaced: Bool
+    ) throws {
+        var cluster = try Cluster(.onePrefill, nodes: 4) {
+            $0.deployment.profile = $0.deployment.profile.demandingKey(in: "/etc/glm-agent/api-key")
+        }
+        cluster.settleAndRest()
+        let engines = cluster.processes(outside: "router")
+        let router = try #require(cluster.processes(of: "router").first)
+        for (index, key) in files.enumerated() {
+            var keys = AgentReport.Keys(inFile: String(key))
+            if index == 0 { keys.ofRouters[router.shard.id] = ofRouter }
+            cluster.simulation.give(.keysRead(keys), to: index)
+        }
+        let file = { FileFingerprint(settings: [NamedValue("api_key", $0)], keyFile: "/etc/glm-agent/api-key") }
+        let applied = AppliedFile(file("n"), former: file("r"))
+        cluster.simulation.invariants.operatorTouched(router.shard.group)
+        #expect(try cluster.ask(cluster.follower, .propose(.recordFile(applied))).isAccepted)
+        cluster.pass(.seconds(30))
+        #expect(cluster.processes(of: "router").map(\.node) == [cluster.name(node)])
+        #expect(cluster.processes(of: "router").map(\.shard.generation.value) == [isReplaced ? 2 : 1])
+        #expect(cluster.processes(outside: "router") == engines)
+        let named = try cluster.status(cluster.follower).notes.filter { $0.trouble == "file" }.flatMap(\.nodes)
+        #expect(named == zip(cluster.indices, files).filter { $1 != "n" }.map { cluster.name($0.0) })
+    }
+}
