@@ -5,7 +5,7 @@ published:
   {heading: Rehearsal, category: Test, deploy_mode: PD Disaggregation, dataset: 64K+1K, tpot: 55.2ms, ttft: 7.58s,
    configuration: Test}
 environment:
-  GLM_REHEARSAL_PREFILL_SECONDS: 0.04
-  GLM_REHEARSAL_TRANSFER_SECONDS: 0.005
+  GLM_REHEARSAL_PREFILL_SECONDS: 0.002
+  GLM_REHEARSAL_TRANSFER_SECONDS: 0.00025
   GLM_REHEARSAL_TOKEN_SECONDS: 0.03
-  GLM_REHEARSAL_MEMORY_TOKENS: 4000
+  GLM_REHEARSAL_MEMORY_TOKENS: 80000

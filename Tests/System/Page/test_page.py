@@ -1,13 +1,14 @@
 """The page of a real cluster in headless Chromium. The screenshots are in .build/page; look at them after a change."""
 
 import json
+import os
 import re
 import shutil
 import unittest
 
 from playwright.sync_api import Error, expect, sync_playwright
 
-from lab import ROOT, Client, Question, ask, wait_for
+from lab import ROOT, Client, Cluster, Loopback, Question, ask, wait_for
 from rehearsal import Rehearsal
 
 PHONE = {"width": 360, "height": 740}
@@ -42,6 +43,29 @@ def with_100_nodes(status):
         }
         for group, size in zip(status["groups"], [2, 4]) for index in range(16)]
     return status | {"groups": groups, "members": [status["members"][0] | {"node": name} for name in names]}
+
+
+class LostNode(unittest.TestCase):
+    def test_all_views_begin_with_three_lines_and_the_map_is_on_the_first_screen(self):
+        """With UPDATE_GOLDEN=1, this makes the picture of the README."""
+        cluster = self.enterContext(Cluster(
+            Loopback(5), cluster="glm", profile="glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms", timing={"stable_view": "3m"}))
+        cluster.start()
+        cluster.wait_until_ready()
+        browser = self.enterContext(sync_playwright()).chromium.launch(executable_path=shutil.which("chromium"))
+        page = browser.new_page(viewport=DESKTOP)
+        page.goto(cluster.status()["page"])
+        cluster[4].end()
+        cluster[4].agent.stdin.close()
+        lines = ["node-4 is lost, so decode-0 is down.", "node-5 takes its rank at .* Answers return at about .*",
+                 "You need to do nothing now. Later, check node-4."]
+        expect(page.locator("#briefing .sentence")).to_have_text(list(map(re.compile, lines)))
+        expect(page.locator("#group-decode-0")).to_contain_text(re.compile("waiting.*agent dead"))
+        for node in page.locator(".node").all():
+            expect(node).to_be_in_viewport(ratio=1)
+        page.screenshot(path=ROOT / ("Deploy/Guide" if os.getenv("UPDATE_GOLDEN") else ".build/page") / "page.png")
+        for command in "status", "why":
+            self.assertRegex(cluster.glm(command, check=False).stdout, "^" + "\n".join(lines))
 
 
 class Page(unittest.TestCase):
@@ -112,7 +136,7 @@ class Page(unittest.TestCase):
         expect(self.find(".die.used")).to_have_count(4 * 16)
         expect(self.find("#events")).to_contain_text("ready")
         expect(self.find(".error")).to_have_count(0)
-        with Client(self.status["routers"][0]["url"], [Question("word " * 22, 24)], users=12, pause=0,
+        with Client(self.status["routers"][0]["url"], [Question("word " * 440, 24)], users=12, pause=0,
                     timeout=120) as client:
             expect(self.find(".figures strong")).to_have_text([re.compile("[1-9]")] * 4)
             expect(self.find(".chain li")).to_have_count(5)
@@ -121,46 +145,44 @@ class Page(unittest.TestCase):
             expect(self.find("#headline")).to_have_text("▲ Serving, but slow")
             expect(self.find("#time_to_first_token_seconds .warning")).to_have_count(1)
             expect(self.find("#time_per_token_seconds")).to_contain_text("published: 55.2 ms")
-            # The line gains one point at each update. Deploy/Guide/page.png is the upper part of this screenshot.
+            # The line gains one point at each update.
             expect(self.find("#requests_per_second path")).to_have_attribute("d", re.compile("(L[^L]+){20}"))
             self.look("traffic")
         self.assertEqual(client.errors(), [])
 
     def test_a_failure_has_the_sentences_of_why(self):
-        def has_given_up():
+        def is_in_backoff():
             group = self.cluster.status()["groups"][1]
             if group["state"] in ("ready", "starting") and group["generation"] not in failed:
                 # A new engine does not listen at once.
                 if ask(f"{group['url']}/rehearsal/fault", {"fault": "fail:npu-memory"})[0] == 200:
                     failed.add(group["generation"])
-            return group["state"] == "failed"
+            return group["state"] == "backoff"
 
         self.open(self.status["leader"])
-        # Two failed starts of a launch that has never served make the group wait for an operator. Then its sentences do
-        # not change.
+        # During a long backoff, the sentences do not change.
         failed = set()
         self.cluster.glm("cordon", "node-5")
         self.addCleanup(self.cluster.glm, "uncordon", "node-5", "--yes")
         self.addCleanup(self.cluster.glm, "apply", "--undo", "--yes")
         deployment = json.loads(self.cluster.glm("deployment", "--json").stdout)
-        deployment.setdefault("overrides", {})["roles"] = {"decode": {"environment": {"GLM_REHEARSAL_LOAD_SECONDS": 8}}}
-        self.cluster.glm("apply", "-", "--yes", "--at-once", "--no-wait", stdin=None, input=json.dumps(deployment))
-        wait_for("the new launch", lambda: self.cluster.status()["groups"][1]["state"] == "starting")
-        wait_for("the failed starts", has_given_up, seconds=60)
-        expect(self.find("#problem-decode-0")).to_contain_text(re.compile("has failed.*out of memory on the NPU"))
+        deployment["timing"] = {"backoff_initial": "20m", "backoff_limit": "20m"}
+        self.cluster.glm("apply", "-", "--yes", stdin=None, input=json.dumps(deployment))
+        self.addCleanup(self.cluster.glm, "restart", "decode-0", "--yes")
+        wait_for("the failed starts", is_in_backoff, seconds=60)
+        expect(self.find("#problem-decode-0")).to_contain_text(re.compile("is down.*out of memory on the NPU"))
         why = self.why("decode-0")
-        sentences = why[why.index("The agent saw"):why.index(" Add -v")].splitlines()
+        sentences = why[why.index("The agent saw"):why.index(" The group is launched again")].splitlines()
         expect(self.find("#problem-decode-0 .sentence")).to_have_text(sentences)
-        expect(self.find("#group-decode-0 .sentence")).to_have_text([sentences[0]] * 2)
+        expect(self.find("#group-decode-0 .sentence")).to_have_text(sentences[:1])
         expect(self.find("#node-node-3-decode-0 .die.error")).to_have_text("✕")
         expect(self.find("#headline")).to_have_text("✕ Not serving")
-        expect(self.find("#service")).to_contain_text(
-            re.compile("no decode group answers.*a failure; service waits for an operator"))
+        expect(self.find("#briefing .sentence")).to_have_text(self.why().splitlines()[:3])
         self.assertEqual(self.probes("node-1"), [200, 503])
-        expect(self.find("#events .warning", has_text="▲ failed")).to_have_count(1)
+        expect(self.find("#events .warning", has_text="▲ ended").first).to_be_visible()
         self.look("failure")
         for sentence in sentences:
-            self.assertIn(sentence, self.why())
+            self.assertIn(sentence, self.why("-v"))
 
     def test_the_page_says_that_its_agent_has_stopped_and_recovers(self):
         self.open("node-5")

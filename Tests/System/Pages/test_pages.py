@@ -15,7 +15,7 @@ import unittest
 from pathlib import Path
 
 from lab import PROGRAM, ROOT, Cluster, Loopback, isolate, run, wait_for, write
-from lab.pages import commands, first_commands
+from lab.pages import commands, example, first_commands
 
 README, FIRST_HOUR = PAGES = ["README.md", "Deploy/Guide/first-hour.md"]
 INSTALL = "Tests/System/Install/test_install.py"
@@ -67,6 +67,8 @@ class Pages(unittest.TestCase):
         self.assertEqual(chinese[0], first_commands()[0])
         self.assertEqual(chinese[:last - first + 1], english[first:last + 1])
         self.assertEqual([command for command in chinese if command not in english], [])
+        for language in "yaml", "console":
+            self.assertEqual(example("Deploy/Guide/zh.md", language), example(README, language))
 
     def test_every_other_command_of_the_readme_succeeds(self):
         # New weights for 1P1D need four spares, or the service pauses.
