@@ -46,7 +46,9 @@ func maintainNodes(_ invocation: Invocation) throws -> ExitCode {
             : "with these nodes, the maintenance interrupts the service"
         guard try invocation.confirms(warning) else { return .failure }
     }
-    try invocation.lock.take(on: run.hosts, for: "maintain")
+    // A node that an earlier run has drained may reboot now. It is locked after its turn.
+    let drained = run.record.turns.map(\.node.name)
+    try invocation.lock.take(on: run.hosts.filter { !drained.contains($0.name) }, for: "maintain")
     (run.mayInterrupt, run.isAllAtOnce) = (plan.preview.interrupts, planner.isAllAtOnce)
     do {
         try run.run()
