@@ -229,14 +229,14 @@ class Steps:
 
     def change(self, change):
         """`weights`, `router`, a role, or a name in DECODE_CHANGES."""
-        self.order("apply", self._changed_file(change), "--step-back")
+        self.order("apply", self._changed_file(change))
 
     def begin_change(self, change):
-        self.order("apply", self._changed_file(change), "--step-back", "--no-wait")
+        self.order("apply", self._changed_file(change), "--no-wait")
 
     def change_in_vain(self, change, *words):
         """The order must exit with 1, and say these words."""
-        done = self.order("apply", self._changed_file(change), "--step-back", check=False)
+        done = self.order("apply", self._changed_file(change), check=False)
         said = " ".join((done.stdout + done.stderr).split())
         if done.returncode != 1 or " ".join(words) not in said:
             raise LabError(f"apply ended with {done.returncode}: {said}")
