@@ -61,7 +61,9 @@ struct RemoteNode {
             set -- bash -s "$SSH_CONNECTION" "$SSH_AUTH_SOCK"; \
             [ "$(id -u)" = 0 ] || set -- sudo -n "$@"; exec "$@"
             """
-        let heartbeat = sendsHeartbeat ? "{ cat; while kill -0 $PPID && echo; do sleep 1; done; } 2>/dev/null | " : ""
+        // A killed process stays a zombie until its parent waits for it, and the first process of a container may not.
+        let lives = "kill -0 $PPID && ! grep -q '^State:.Z' /proc/$PPID/status"
+        let heartbeat = sendsHeartbeat ? "{ cat; while \(lives) && echo; do sleep 1; done; } 2>/dev/null | " : ""
         // An endless answer must not fill the disk. On this host, the limit would also hit the work itself.
         let limit = ssh == Self.localShell ? "" : "ulimit -f 262144; "
         return "\(limit)\(heartbeat)\(ssh) \(shellQuoted(shellLine(["sh", "-c", login])))"
