@@ -111,7 +111,7 @@ extension StatusNote {
             "the deployment in the file of \(nodes.names) was never applied. It differs "
                 + "from revision \(revision) \(note.text(on: node))"
         case .otherKey(let nodes):
-            "the API key on \(nodes.names) is not the one in force. "
+            "the API key on \(nodes.names) is not the one in force, or cannot be read. "
                 + "A router that starts with it rejects the clients. Let `glm-agent apply` finish, or run it again"
         case .otherSettings(let names, let nodes):
             "the file of \(nodes.names) differs from the one in force in \(names.joined(separator: ", ")). "
