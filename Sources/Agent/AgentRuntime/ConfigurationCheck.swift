@@ -11,8 +11,8 @@ import Profiles
 import Storage
 public import YAML
 
-/// The findings on this host.
-public struct ConfigurationFindings: Sendable {
+/// The problems on this host.
+public struct ConfigurationProblems: Sendable {
     /// With any of these the agent cannot work.
     public internal(set) var errors: [Diagnostic] = []
     /// Problems that `run` finds by itself when it starts, with their own exit code and remedy. They may disappear
@@ -32,54 +32,54 @@ public let upgradeSteps = StorageError.upgradeSteps
 extension AgentConfiguration {
     /// Reads the configuration and compares it with the host. If the secret is missing, everything else is still
     /// checked, as the secret is usually the last file that a new node gets.
-    /// - Returns: the configuration, or nil if it cannot be read, and all findings.
+    /// - Returns: the configuration, or nil if it cannot be read, and all problems.
     public static func loadAndCheck(
         _ path: String, on host: HostFacts
-    ) -> (configuration: AgentConfiguration?, findings: ConfigurationFindings) {
+    ) -> (configuration: AgentConfiguration?, problems: ConfigurationProblems) {
         do throws(ConfigurationError) {
             let configuration = try load(path)
             return (configuration, configuration.check(on: host))
         } catch {
             let rest = try? load(path, needsSecret: false)
-            var findings = rest?.check(on: host) ?? ConfigurationFindings()
-            findings.errors = error.diagnostics + findings.errors
-            return (rest, findings)
+            var problems = rest?.check(on: host) ?? ConfigurationProblems()
+            problems.errors = error.diagnostics + problems.errors
+            return (rest, problems)
         }
     }
 
     /// Compares the configuration with this host.
-    public func check(on host: HostFacts) -> ConfigurationFindings {
-        var findings = ConfigurationFindings()
+    public func check(on host: HostFacts) -> ConfigurationProblems {
+        var problems = ConfigurationProblems()
         do throws(OwnNodeError) {
             let own = try findOwnNode(on: host)
-            findings.own = own
-            checkAddress(own.node, on: host, &findings)
+            problems.own = own
+            checkAddress(own.node, on: host, &problems)
         } catch {
-            findings.errors.append(diagnostic(error.field, error.description))
+            problems.errors.append(diagnostic(error.field, error.description))
         }
         if let interface, !host.interfaces.contains(where: { $0.name == interface }) {
             let known = host.interfaces.map(\.name)
-            findings.errors.append(
+            problems.errors.append(
                 diagnostic(
                     "interface", "this host has no interface \"\(interface)\"" + suggestion(for: interface, in: known)))
         }
         if let httpListen, !Self.anyAddresses.contains(httpListen.host), !host.owns(httpListen.host) {
-            findings.errors.append(
+            problems.errors.append(
                 diagnostic(
                     "http_listen",
                     "this host does not have the address \(httpListen.host); use an address of this host, "
                         + "0.0.0.0 for all its addresses, or off"))
         }
-        checkDirectories(&findings)
+        checkDirectories(&problems)
         if let problem = problemOfControlSocket() {
-            findings.obstacles.append(diagnostic("control_socket", problem))
+            problems.obstacles.append(diagnostic("control_socket", problem))
         }
-        checkEngine(&findings)
-        checkSecrets(&findings)
-        checkModel(&findings)
-        checkKey(&findings)
-        findings.warnings = warnings + findings.warnings
-        return findings
+        checkEngine(&problems)
+        checkSecrets(&problems)
+        checkModel(&problems)
+        checkKey(&problems)
+        problems.warnings = warnings + problems.warnings
+        return problems
     }
 
     /// The endpoints on which the agent and the engines of this node will listen, the agent's first.
@@ -98,9 +98,9 @@ extension AgentConfiguration {
         return Diagnostic(location: places[field] ?? places[""] ?? start, field: field, message: message)
     }
 
-    private func checkAddress(_ own: ConfiguredNode, on host: HostFacts, _ findings: inout ConfigurationFindings) {
+    private func checkAddress(_ own: ConfiguredNode, on host: HostFacts, _ problems: inout ConfigurationProblems) {
         guard !host.owns(own.address) else { return }
-        findings.errors.append(
+        problems.errors.append(
             diagnostic(
                 ownNode == nil ? "nodes" : "node",
                 "this host does not have the address \(own.address) of \(own.node); correct `nodes` or " + "`node`"))
@@ -115,24 +115,24 @@ extension AgentConfiguration {
         return "http://\(Endpoint(host: own ?? listener.host, port: listener.port))/"
     }
 
-    private func checkDirectories(_ findings: inout ConfigurationFindings) {
+    private func checkDirectories(_ problems: inout ConfigurationProblems) {
         if hostRoot != "/", !isDirectory(hostRoot) {
-            findings.errors.append(diagnostic("host_root", "there is no directory \(hostRoot)"))
+            problems.errors.append(diagnostic("host_root", "there is no directory \(hostRoot)"))
         }
         // The first directory that the agent writes to.
         let directory = "\(stateDirectory)/consensus"
         let place = nearestThatExists(directory)
         guard isDirectory(place) else {
-            findings.errors.append(diagnostic("state_directory", "\(place) is not a directory"))
+            problems.errors.append(diagnostic("state_directory", "\(place) is not a directory"))
             return
         }
         // The `upgrade` of every version runs this check before it changes a node.
         let older = DurableStore.refusal(ofOlder: directory)?.description
         if let problem = older ?? problemOfKeeping(directory, in: place) {
-            findings.obstacles.append(diagnostic("state_directory", problem))
+            problems.obstacles.append(diagnostic("state_directory", problem))
         } else if access(place, W_OK | X_OK) != 0 {
             // The agent may run as another user.
-            findings.warnings.append(diagnostic("state_directory", "this user cannot write into \(place)"))
+            problems.warnings.append(diagnostic("state_directory", "this user cannot write into \(place)"))
         }
     }
 
@@ -160,14 +160,14 @@ extension AgentConfiguration {
             ? "\(place) is not a directory" : problemOfKeeping(directory, in: place)
     }
 
-    private func checkEngine(_ findings: inout ConfigurationFindings) {
+    private func checkEngine(_ problems: inout ConfigurationProblems) {
         switch engine {
         case .rehearsal: break
         case .command(let words):
             guard let problem = words.first.flatMap(problemOfProgram) else { return }
-            findings.errors.append(diagnostic("engine", problem))
+            problems.errors.append(diagnostic("engine", problem))
         case .container(let image):
-            findings.warnings += image.mounts.filter { FileStatus($0) == nil }.map {
+            problems.warnings += image.mounts.filter { FileStatus($0) == nil }.map {
                 diagnostic("engine", "\($0) does not exist on this host, so it is not mounted")
             }
         case .sglang:
@@ -183,19 +183,19 @@ extension AgentConfiguration {
                     : "the profile needs these shell files, but they are missing on this host: "
                         + scripts.joined(separator: ", "),
             ]
-            findings.warnings += missing.compactMap { $0 }.map { diagnostic("engine", $0) }
+            problems.warnings += missing.compactMap { $0 }.map { diagnostic("engine", $0) }
         }
     }
 
     /// Warns about the secrets that the agent cannot keep out of the arguments of a process.
-    private func checkSecrets(_ findings: inout ConfigurationFindings) {
+    private func checkSecrets(_ problems: inout ConfigurationProblems) {
         var visible = engine.image?.dockerOptions ?? []
         if case .command(let words) = engine {
             let arguments = profile.roles.flatMap(profile.arguments(of:))
             visible = words + (arguments + (profile.router?.arguments ?? [])).flatMap { [$0.flag] + $0.values }
         }
         guard visible.masked != visible else { return }
-        findings.warnings.append(
+        problems.warnings.append(
             diagnostic(
                 "engine",
                 "`ps` shows a secret of this command to every user of the node. Pass it in "
@@ -203,15 +203,15 @@ extension AgentConfiguration {
     }
 
     /// This is only a warning, because the engines of this node need no key.
-    private func checkKey(_ findings: inout ConfigurationFindings) {
+    private func checkKey(_ problems: inout ConfigurationProblems) {
         do throws(PlainError) { _ = try profile.clientKey() } catch {
-            findings.warnings.append(diagnostic("api_key_file", "no router can start on this node: \(error)"))
+            problems.warnings.append(diagnostic("api_key_file", "no router can start on this node: \(error)"))
         }
     }
 
-    private func checkModel(_ findings: inout ConfigurationFindings) {
+    private func checkModel(_ problems: inout ConfigurationProblems) {
         guard engine != .rehearsal, access(modelPath, R_OK) != 0 else { return }
-        findings.warnings.append(diagnostic("model_path", "\(modelPath): \(String(cString: strerror(errno)))"))
+        problems.warnings.append(diagnostic("model_path", "\(modelPath): \(String(cString: strerror(errno)))"))
     }
 }
 

@@ -272,11 +272,11 @@ final class Shim {
         queue.compute({ [files] in files.write() }) { [weak self] in self?.written($0) }
     }
 
-    private func written(_ findings: ShimFiles.Findings) {
+    private func written(_ problems: ShimFiles.Problems) {
         guard status.phase != .ended else { return }
         // A directory that takes no socket takes no records either, and their writer has told that.
-        if findings.isSocketMissing { try? server?.listen() }
-        if findings.hasOtherClaim { stop(grace: launch.grace) }
+        if problems.isSocketMissing { try? server?.listen() }
+        if problems.hasOtherClaim { stop(grace: launch.grace) }
         isWriting = false
         writeSoon()
     }

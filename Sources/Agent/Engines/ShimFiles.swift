@@ -13,7 +13,7 @@ final class ShimFiles: Sendable {
     private static let waitingBytesLimit = 16 << 20
 
     /// What only the loop can mend.
-    struct Findings: Sendable {
+    struct Problems: Sendable {
         var isSocketMissing = false
         /// An agent has given up this engine, and may have launched another one.
         var hasOtherClaim = false
@@ -46,11 +46,11 @@ final class ShimFiles: Sendable {
 
     /// Writes all changes so far. It blocks, and any thread may call it.
     @discardableResult
-    func write() -> Findings {
+    func write() -> Problems {
         writer.withLock { writer in
             let changes = waiting.withLock { exchange(&$0, with: Waiting()) }
             writer.log.write(changes.output, thenLost: changes.lost)
-            return changes.status.map { writer.keepDirectory($0) } ?? Findings()
+            return changes.status.map { writer.keepDirectory($0) } ?? Problems()
         }
     }
 }
@@ -76,7 +76,7 @@ private final class Writer {
 
     /// A restarted agent finds the engine only through these files. The launch record is last, as its reader needs the
     /// claim.
-    func keepDirectory(_ new: ShimStatus) -> ShimFiles.Findings {
+    func keepDirectory(_ new: ShimStatus) -> ShimFiles.Problems {
         if new != status { written[directory.statusFile] = nil }
         status = new
         attempt { try Files.makeDirectories(directory.path, permissions: 0o700) }

@@ -228,7 +228,7 @@ public final class DurableStore {
 extension DurableStore {
     /// Checks the directory without a write, and writes missing files again from memory. Does nothing while a write is
     /// in progress, as each write checks this too.
-    public func checkDirectory(completion: @escaping (DirectoryFinding) -> Void) {
+    public func checkDirectory(completion: @escaping (DirectoryState) -> Void) {
         guard !isWriting, !hasFailed else { return }
         isWriting = true
         let (log, directory) = (self.log, self.directory)
@@ -289,7 +289,7 @@ extension DurableStore {
 }
 
 /// The result of a check of the state directory.
-public enum DirectoryFinding: Hashable, Sendable {
+public enum DirectoryState: Hashable, Sendable {
     /// The directory exists and is writable.
     case intact
     /// The next write will fail.

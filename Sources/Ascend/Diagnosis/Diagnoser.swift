@@ -252,7 +252,7 @@ public enum Diagnoser {
     /// The first two findings of each other rank.
     private static func otherFindings(
         of first: RankFinding, among relevant: [RankFinding]
-    ) -> [FailureDiagnosis.OtherFinding] {
+    ) -> [FailureDiagnosis.OtherRank] {
         var counts: [NodeRank: Int] = [:]
         let others = relevant.filter { seen in
             guard seen.rank != first.rank, counts[seen.rank, default: 0] < 2 else { return false }
@@ -260,7 +260,7 @@ public enum Diagnoser {
             return true
         }
         return others.prefix(FailureDiagnosis.otherFindingLimit).map {
-            FailureDiagnosis.OtherFinding(
+            FailureDiagnosis.OtherRank(
                 rank: $0.rank, node: $0.node, kind: $0.finding.kind, line: $0.finding.line,
                 milliseconds: $0.time.middle.subtractingClamped(first.time.middle) / 1000)
         }

@@ -49,7 +49,7 @@ public struct FailureDiagnosis: Codable, Hashable, Sendable {
     /// Other ranks that may have failed first, because their times overlap.
     public let tiedRanks: [NodeRank]
     /// The findings of the other ranks, sorted by time.
-    public let otherFindings: [OtherFinding]
+    public let otherFindings: [OtherRank]
     public let context: LogContext
     /// Set if the text that selects the meaning was removed.
     private var selected: FailureKind?
@@ -60,7 +60,7 @@ public struct FailureDiagnosis: Codable, Hashable, Sendable {
     }
 
     /// A finding of another rank.
-    public struct OtherFinding: Codable, Hashable, Sendable {
+    public struct OtherRank: Codable, Hashable, Sendable {
         public let rank: NodeRank
         public let node: NodeID
         public let kind: String
@@ -83,7 +83,7 @@ public struct FailureDiagnosis: Codable, Hashable, Sendable {
 
     public init(
         kind: String, rank: NodeRank, node: NodeID, worldRank: Int?, die: Int?, line: String,
-        time: TimeSpan, accuser: NodeRank?, tiedRanks: [NodeRank], otherFindings: [OtherFinding],
+        time: TimeSpan, accuser: NodeRank?, tiedRanks: [NodeRank], otherFindings: [OtherRank],
         context: LogContext = LogContext()
     ) {
         self.kind = kind
@@ -116,7 +116,7 @@ public struct FailureDiagnosis: Codable, Hashable, Sendable {
             kind: kind, rank: rank, node: node, worldRank: worldRank, die: die,
             line: hidden(line, kind), time: time, accuser: accuser, tiedRanks: tiedRanks,
             otherFindings: otherFindings.map {
-                OtherFinding(
+                OtherRank(
                     rank: $0.rank, node: $0.node, kind: $0.kind, line: hidden($0.line, $0.kind),
                     milliseconds: $0.milliseconds)
             },

@@ -95,7 +95,7 @@ extension AddressState: CBORRecord {
     }
 }
 
-extension NodeLogFindings: CBORRecord {
+extension NodeLogReport: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(node, shards) }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -103,7 +103,7 @@ extension NodeLogFindings: CBORRecord {
     }
 }
 
-extension ShardLogFindings: CBORRecord {
+extension ShardLogReport: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(shard, findings) }
 
     public init(fields: inout CBORReader) throws(CBORError) {

@@ -24,7 +24,7 @@ public enum WireMessage: Hashable, Sendable {
     case request(RequestID, PeerRequest, by: String? = nil)
     case answer(RequestID, PeerAnswer)
     /// Sent by every node to the leader when a shard's log has new findings.
-    case findings(NodeLogFindings)
+    case findings(NodeLogReport)
     /// Sent by every node to the leader when its inventory changes, and to a new leader.
     case inventory(SentInventory)
     /// Sent by every node to all its contacts when a stream opens and when the roster changes.
@@ -112,12 +112,12 @@ public struct NodeReport: Hashable, Sendable {
 }
 
 /// The log findings of a node's shards.
-public struct NodeLogFindings: Hashable, Sendable {
+public struct NodeLogReport: Hashable, Sendable {
     public let node: NodeID
     /// Sorted by shard.
-    public let shards: [ShardLogFindings]
+    public let shards: [ShardLogReport]
 
-    public init(node: NodeID, shards: [ShardLogFindings]) {
+    public init(node: NodeID, shards: [ShardLogReport]) {
         self.node = node
         self.shards = shards
     }
@@ -128,7 +128,7 @@ public struct NodeLogFindings: Hashable, Sendable {
 }
 
 /// The findings in the log of one shard, in the order of the log.
-public struct ShardLogFindings: Hashable, Sendable {
+public struct ShardLogReport: Hashable, Sendable {
     public let shard: ShardID
     public let findings: [LogFinding]
 

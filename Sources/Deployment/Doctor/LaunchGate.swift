@@ -45,7 +45,7 @@ public struct GateFinding: Codable, Hashable, Sendable {
 }
 
 /// Findings that an operator has accepted as harmless.
-public struct AcceptedFinding: Codable, Hashable, Sendable {
+public struct GateException: Codable, Hashable, Sendable {
     public let check: Check
     /// Nil for all nodes, including findings about the whole group.
     public let node: NodeID?
@@ -66,7 +66,7 @@ public struct AcceptedFinding: Codable, Hashable, Sendable {
 extension ClusterExamination {
     /// The findings that matter for the launch of the examined group. Those that prevent it come first. A silent node
     /// and a missing router prevent it even if the hosts were not examined.
-    public func gate(accepting accepted: [AcceptedFinding]) -> [GateFinding] {
+    public func gate(accepting accepted: [GateException]) -> [GateFinding] {
         let found = answered.isEmpty ? [] : DoctorReport(of: self).gate(accepting: accepted)
         if found.first?.effect == .blocks { return found }
         var required = self
@@ -115,7 +115,7 @@ extension [GateFinding] {
 
 extension DoctorReport {
     /// The findings that matter for a launch. Those that prevent it come first.
-    public func gate(accepting accepted: [AcceptedFinding] = []) -> [GateFinding] {
+    public func gate(accepting accepted: [GateException] = []) -> [GateFinding] {
         func effect(_ finding: Finding, _ die: DieID?) -> GateFinding.Effect? {
             guard finding.severity >= .risk else {
                 return finding.severity == .unknown ? .unknown : nil

@@ -61,7 +61,7 @@ extension ClusterExamination {
     }
 
     /// The finding that keeps a group from the nodes of the scripts. It blames no node.
-    public func waitForScripts(accepting accepted: [AcceptedFinding]) -> GateFinding? {
+    public func waitForScripts(accepting accepted: [GateException]) -> GateFinding? {
         guard let scripts else { return nil }
         let waivers = accepted.filter { $0.check == .holders && $0.die == nil }
         let nodes = answered.filter { $0.found.scripts == scripts }.map(\.node).filter { node in

@@ -28,7 +28,7 @@ public enum LaunchGateMode: Hashable, Sendable {
     case off
     /// The group waits, and `status` shows the reason. Findings in `accepting` are ignored, for example a die that
     /// reports an old error but works. Engines with the operator's own command are only checked if `always` is true.
-    case check(accepting: [AcceptedFinding], always: Bool = false)
+    case check(accepting: [GateException], always: Bool = false)
 }
 
 // MARK: - Reading
@@ -84,10 +84,10 @@ extension YAMLReader {
         let list = fields["always"] == nil ? fields.required("accept") : fields["accept"]
         let entries = list?.list(of: "findings, each {check, node, die}") ?? []
         return .check(
-            accepting: entries.compactMap { $0.acceptedFinding(nodes) }, always: fields["always"]?.boolean() ?? false)
+            accepting: entries.compactMap { $0.gateException(nodes) }, always: fields["always"]?.boolean() ?? false)
     }
 
-    private func acceptedFinding(_ nodes: [NodeID]?) -> AcceptedFinding? {
+    private func gateException(_ nodes: [NodeID]?) -> GateException? {
         guard let fields = fields(["check", "node", "die"]),
             let number = fields.required("check")?.integer(in: 1...16),
             let check = Check(rawValue: number)
@@ -100,7 +100,7 @@ extension YAMLReader {
         if let die = fields["die"], fields["node"] == nil {
             die.report("expected node together with die: without it, this die of every node would be accepted")
         }
-        return AcceptedFinding(check: check, node: node.map { NodeID($0) }, die: die.map { DieID($0) })
+        return GateException(check: check, node: node.map { NodeID($0) }, die: die.map { DieID($0) })
     }
 }
 

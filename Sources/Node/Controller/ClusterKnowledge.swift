@@ -18,7 +18,7 @@ struct ClusterKnowledge: NodePart, Sendable {
     /// The parts of the reports on which decisions depend.
     private(set) var relevantReports: [NodeID: NodeReport] = [:]
     /// The problems that each node found in the logs of its shards.
-    private(set) var findings: [NodeID: NodeLogFindings] = [:]
+    private(set) var findings: [NodeID: NodeLogReport] = [:]
     /// The last inventory that each node sent. The entry of a dead node is kept.
     private(set) var inventories: [NodeID: SentInventory] = [:]
     /// The instances that ran on each node when its last inventory came.

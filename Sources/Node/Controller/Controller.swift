@@ -175,7 +175,7 @@ struct Controller: Sendable {
         let memberships: [NodeID: Member]
         let keys: [NodeID: NodeKey]
         let relevantReports: [NodeID: NodeReport]
-        let findings: [NodeID: NodeLogFindings]
+        let findings: [NodeID: NodeLogReport]
         let inventories: [NodeID: SentInventory]
         let machines: [InstanceID: GroupMachine]
         let askers: [Recipient]

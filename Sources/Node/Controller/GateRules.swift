@@ -36,8 +36,8 @@ struct GateRules: ClusterReader {
         return scripts == .ended
     }
 
-    var accepted: [AcceptedFinding] {
-        view.policy.acceptedFindings
+    var accepted: [GateException] {
+        view.policy.gateExceptions
     }
 
     func subject(of group: Assignment) -> LaunchGate.Subject {
@@ -86,7 +86,7 @@ struct GateRules: ClusterReader {
 }
 
 extension Policy {
-    var acceptedFindings: [AcceptedFinding] {
+    var gateExceptions: [GateException] {
         if case .check(let accepted, _) = launchGate { accepted } else { [] }
     }
 }

@@ -84,7 +84,7 @@ public struct FileExamination: Sendable {
             guard let scope = deployment.gateScope(of: group) else { return [] }
             var part = found.part(of: group.nodes)
             if !scope.examinesHosts { part.nodes.removeAll { !found.silent.contains($0.node) } }
-            return part.gate(accepting: deployment.policy.acceptedFindings)
+            return part.gate(accepting: deployment.policy.gateExceptions)
         }
         return findings.filter { $0.effect == .blocks }.uniqued
     }

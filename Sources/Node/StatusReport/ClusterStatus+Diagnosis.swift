@@ -34,7 +34,7 @@ extension ClusterStatus {
         public let remedy: String
         public let summary: String
         /// The findings in the logs of other ranks, by time.
-        public let others: [OtherFinding]
+        public let others: [OtherRank]
 
         /// If no log line shows the failure, the line is what the leader has `seen`.
         public init(_ found: FailureDiagnosis, seen: EndReason? = nil) {
@@ -58,12 +58,12 @@ extension ClusterStatus {
             meaning = known.meaning
             remedy = known.remedy
             summary = found.summary.isEmpty ? "\(found.place): \(known.title)" : found.summary
-            others = found.otherFindings.map { OtherFinding($0) }
+            others = found.otherFindings.map { OtherRank($0) }
         }
     }
 
     /// A finding in the log of another rank.
-    public struct OtherFinding: Codable, Hashable, Sendable {
+    public struct OtherRank: Codable, Hashable, Sendable {
         public let rank: NodeRank
         public let node: NodeID
         public let kind: String
@@ -73,7 +73,7 @@ extension ClusterStatus {
         /// The time after the first failure, in milliseconds.
         public let afterMs: Int64
 
-        init(_ otherFinding: FailureDiagnosis.OtherFinding) {
+        init(_ otherFinding: FailureDiagnosis.OtherRank) {
             let known = FailureKind.named(otherFinding.kind, saying: otherFinding.line)
             rank = otherFinding.rank
             node = otherFinding.node

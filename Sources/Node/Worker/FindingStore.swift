@@ -10,7 +10,7 @@ import Supervision
 import WireProtocol
 
 /// The known problems of one shard, and how it ended.
-struct ShardFindings: Equatable, Sendable {
+struct ShardProblems: Equatable, Sendable {
     var inLog: [LogFinding] = []
     var end: LogFinding?
     /// A scheduler process of the shard that has ended.
@@ -26,28 +26,28 @@ struct FindingStore: Sendable {
     /// A process is reported as stopped or stuck only after this time.
     private static let blockedMicroseconds: Int64 = 10_000_000
 
-    private(set) var byShard: [ShardID: ShardFindings] = [:]
+    private(set) var byShard: [ShardID: ShardProblems] = [:]
 
     func inLog(of shard: ShardID) -> [LogFinding] { byShard[shard]?.inLog ?? [] }
 
     /// Replaces the findings in the log of a shard.
     mutating func recordLog(_ found: [LogFinding], of shard: ShardID, in state: ReplicatedState) {
         guard !Self.isOutdated(shard, in: state), found != inLog(of: shard) else { return }
-        byShard[shard, default: ShardFindings()].inLog = found
+        byShard[shard, default: ShardProblems()].inLog = found
     }
 
     /// Records the end of a scheduler process, if `report` shows one. No log contains it.
     mutating func recordLostScheduler(of shard: ShardID, from report: ShardReport) {
         guard report.state == .unresponsive, let reason = report.reason, let endedAt = report.endedAt else { return }
         let ended = endedAt.microsecondsSinceEpoch
-        byShard[shard, default: ShardFindings()].lost = LogFinding(
+        byShard[shard, default: ShardProblems()].lost = LogFinding(
             kind: FailureKind.schedulerLost.id, line: reason.text, time: TimeSpan(earliest: ended, latest: ended))
     }
 
     /// Records the processes that are stopped or stuck. Nil removes that finding.
     mutating func recordBlocked(_ blocked: BlockedProcesses?, of shard: ShardID, at wall: WallTime) {
         let latest = EndTime(wall).microsecondsSinceEpoch
-        byShard[shard, default: ShardFindings()].blocked = blocked.map {
+        byShard[shard, default: ShardProblems()].blocked = blocked.map {
             LogFinding(
                 kind: $0.failureKind.id, line: $0.text,
                 time: TimeSpan(earliest: latest - Self.blockedMicroseconds, latest: latest))
@@ -58,7 +58,7 @@ struct FindingStore: Sendable {
     mutating func recordEnd(of shard: ShardID, from report: ShardReport) {
         guard report.state.isOver, let reason = report.reason else { return }
         let ended = (report.endedAt ?? EndTime(report.since)).microsecondsSinceEpoch
-        byShard[shard, default: ShardFindings()].end = LogFinding(
+        byShard[shard, default: ShardProblems()].end = LogFinding(
             kind: reason.failureKind.id, line: reason.text, time: TimeSpan(earliest: ended, latest: ended))
     }
 
@@ -71,8 +71,8 @@ struct FindingStore: Sendable {
     }
 
     /// The findings of all shards, for the leader.
-    func message(from node: NodeID) -> NodeLogFindings {
-        let shards = byShard.sorted { $0.key < $1.key }.map { ShardLogFindings(shard: $0.key, findings: $0.value.all) }
-        return NodeLogFindings(node: node, shards: shards)
+    func message(from node: NodeID) -> NodeLogReport {
+        let shards = byShard.sorted { $0.key < $1.key }.map { ShardLogReport(shard: $0.key, findings: $0.value.all) }
+        return NodeLogReport(node: node, shards: shards)
     }
 }

@@ -22,7 +22,7 @@ struct ReportSender: Sendable {
     /// The earliest time to send the next inventory to another node.
     private var inventoryDue = Instant.zero
     private var sentReport: LastSent<NodeReport>
-    private var sentFindings: LastSent<NodeLogFindings>
+    private var sentFindings: LastSent<NodeLogReport>
     private var sentInventory: LastSent<SentInventory>
 
     init(reportInterval: Duration) {
@@ -46,7 +46,7 @@ struct ReportSender: Sendable {
     }
 
     /// The messages that have changed or are due. They then count as sent.
-    mutating func messages(findings: NodeLogFindings, report: NodeReport, seeing view: NodeView) -> [WireMessage] {
+    mutating func messages(findings: NodeLogReport, report: NodeReport, seeing view: NodeView) -> [WireMessage] {
         var messages: [WireMessage] = []
         // The findings are sent before the report, so that the leader knows the reason when it learns of an end.
         if sentFindings.offer(findings, to: view.leader, at: view.now) { messages.append(.findings(findings)) }

@@ -153,7 +153,7 @@ struct Worker: NodePart, Sendable {
         let fences: [GroupName: Generation]
         let leader: LeaderContact?
         let shards: [ShardID: ShardMachine]
-        let findings: [ShardID: ShardFindings]
+        let findings: [ShardID: ShardProblems]
         let notes: [NodeNote]
         let routerNotes: [ShardID: [NodeNote]]
         let routerWorkers: [ShardID: [String]?]

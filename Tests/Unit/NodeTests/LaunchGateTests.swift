@@ -332,7 +332,7 @@ import WireProtocol
         var cluster = try Cluster(.onePrefill, nodes: 4, starts: false) {
             $0.deployment.engine = .sglang
             $0.deployment.policy.launchGate = .check(accepting: [
-                AcceptedFinding(check: .holders, node: NodeID("node-4"), die: DieID(5))
+                GateException(check: .holders, node: NodeID("node-4"), die: DieID(5))
             ])
         }
         cluster.simulation.hosts[3].defect = Self.holdsDie

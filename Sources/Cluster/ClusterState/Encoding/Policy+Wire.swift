@@ -67,7 +67,7 @@ extension LaunchGateMode: CBORRecord {
 extension Check: CBORWrapper {}
 extension DieID: WireNumber {}
 
-extension AcceptedFinding: CBORRecord {
+extension GateException: CBORRecord {
     public func write(to output: inout CBORWriter) { output.record(check, node, die) }
 
     public init(fields: inout CBORReader) throws(CBORError) {

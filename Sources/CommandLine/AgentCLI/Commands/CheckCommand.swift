@@ -20,16 +20,16 @@ func checkConfiguration(_ invocation: Invocation) throws -> ExitCode {
     {
         return try checkOnlyFile(path, invocation)
     }
-    let (configuration, findings) = AgentConfiguration.loadAndCheck(path, on: .current())
-    let errors = try findings.errors + findings.obstacles + (configuration.map(refusedKey) ?? [])
-    var warnings = findings.warnings
+    let (configuration, problems) = AgentConfiguration.loadAndCheck(path, on: .current())
+    let errors = try problems.errors + problems.obstacles + (configuration.map(refusedKey) ?? [])
+    var warnings = problems.warnings
     if let configuration, errors.isEmpty {
         let missing = try missingSGLang(configuration.deployment, root: configuration.root)
         warnings += missing.map { configuration.diagnostic("engine", $0) }
-        warnings += busyPorts(configuration, findings)
+        warnings += busyPorts(configuration, problems)
     }
     struct Facts: Encodable { let cluster, node, address, interface, profile: String? }
-    let own = findings.own
+    let own = problems.own
     let facts = Facts(
         cluster: configuration?.cluster, node: own?.node.node.name, address: own?.node.address,
         interface: own?.interface, profile: configuration?.profile.name)
@@ -81,8 +81,8 @@ extension Invocation {
             console.warn(warnings)
             guard errors.isEmpty else { throw ConfigurationError(errors) }
         }
-        let problems = Problems(errors: errors.map(Problem.init), warnings: warnings.map(Problem.init))
-        let report = JSONValue(merging: CheckResult(file: path, valid: errors.isEmpty), facts, problems)
+        let lists = Problems(errors: errors.map(Problem.init), warnings: warnings.map(Problem.init))
+        let report = JSONValue(merging: CheckResult(file: path, valid: errors.isEmpty), facts, lists)
         show(report) { _ in "\(path) is right: \(summary())\n" }
         return errors.isEmpty ? .success : .usage
     }
@@ -116,9 +116,9 @@ private func refusedKey(_ configuration: AgentConfiguration) throws -> [Diagnost
 }
 
 /// Warns about ports that another process uses. Skipped if the agent runs, as it and its engines then use them.
-private func busyPorts(_ configuration: AgentConfiguration, _ findings: ConfigurationFindings) -> [Diagnostic] {
+private func busyPorts(_ configuration: AgentConfiguration, _ problems: ConfigurationProblems) -> [Diagnostic] {
     let agent = ControlClient(socket: configuration.controlSocket, timeout: .seconds(2))
-    guard let own = findings.own?.node, (try? agent.get("/v1/members") as JSONValue) == nil, let loop = try? Loop()
+    guard let own = problems.own?.node, (try? agent.get("/v1/members") as JSONValue) == nil, let loop = try? Loop()
     else { return [] }
     defer { loop.close() }
     let check = PortCheck(loop)

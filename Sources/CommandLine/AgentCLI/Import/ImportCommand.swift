@@ -29,7 +29,7 @@ func importProfile(_ invocation: Invocation) throws -> ExitCode {
         remarks.add(recording)
     }
     let name = invocation.arguments[.profileName] ?? profileName(ofFile: recipes[0].path)
-    let profile = Profile(importing: deployment.findings(recordings), name: name) {
+    let profile = Profile(importing: deployment.effects(recordings), name: name) {
         remarks.add($1, at: $0)
     }
     console.outRaw(profile.yaml)

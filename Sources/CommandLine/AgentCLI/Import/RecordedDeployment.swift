@@ -55,15 +55,15 @@ struct RecordedDeployment {
 
     var line: Int { engines.first?.place.line ?? 1 }
 
-    func findings(_ all: [ScriptRecording]) -> ScriptFindings {
+    func effects(_ all: [ScriptRecording]) -> ScriptEffects {
         let own = recordings.uniqued.map { all[$0] }
         let runs = own.filter { $0.commands.contains { $0.program == .engine } }.flatMap(\.runs)
-        var findings = ScriptFindings(commands: commands, facts: section.facts)
-        findings.governor = runs.compactMap(\.governor).first
-        findings.sysctl = runs.flatMap(\.sysctl).grouped(by: \.name).compactMap(\.members.last)
-        findings.unset = runs.flatMap(\.unset).uniqued
-        findings.hosts = (own.flatMap(\.hosts) + engines.compactMap(\.address)).uniqued
-        return findings
+        var effects = ScriptEffects(commands: commands, facts: section.facts)
+        effects.governor = runs.compactMap(\.governor).first
+        effects.sysctl = runs.flatMap(\.sysctl).grouped(by: \.name).compactMap(\.members.last)
+        effects.unset = runs.flatMap(\.unset).uniqued
+        effects.hosts = (own.flatMap(\.hosts) + engines.compactMap(\.address)).uniqued
+        return effects
     }
 
     // MARK: - The comparison

@@ -4,16 +4,16 @@ import Base
 import YAML
 
 extension Profile {
-    mutating func addServices(_ findings: ScriptFindings, _ report: RecipeReport) {
-        for command in findings.commands {
+    mutating func addServices(_ effects: ScriptEffects, _ report: RecipeReport) {
+        for command in effects.commands {
             switch command.program {
             case .engine: continue
             case .router where router == nil:
-                router = router(command, findings)
+                router = router(command, effects)
                 checkWorkers(of: command, report)
                 let own = command.environment.filter { variable in
                     variable.inherits
-                        || !findings.commands.contains {
+                        || !effects.commands.contains {
                             $0.program == .engine && $0.environment[variable.name] != nil
                         }
                 }
@@ -22,7 +22,7 @@ extension Profile {
                 }
             case .benchmark where benchmark == nil:
                 benchmark = BenchmarkProfile(
-                    command: command.command, arguments: arguments(of: command, findings, "service")
+                    command: command.command, arguments: arguments(of: command, effects, "service")
                 )
             case .router: report(command.place, "left out: a profile has one router")
             case .benchmark: report(command.place, "left out: a profile has one benchmark")
@@ -42,19 +42,19 @@ extension Profile {
         }
     }
 
-    private func router(_ command: FoundCommand, _ findings: ScriptFindings) -> RouterProfile {
+    private func router(_ command: FoundCommand, _ effects: ScriptEffects) -> RouterProfile {
         let host = command.value(["--host"]) ?? "0.0.0.0"
-        let isNode = host.hasPrefix("<") || host.names(oneOf: findings.hosts)
+        let isNode = host.hasPrefix("<") || host.names(oneOf: effects.hosts)
         return RouterProfile(
             command: command.command, host: isNode ? "{address}" : host,
             port: command.number(["--port"]) ?? 30000,
             metricsPort: command.number(["--prometheus-port"]) ?? 29000,
-            arguments: arguments(of: command, findings, "router").map { workers(in: $0, findings) })
+            arguments: arguments(of: command, effects, "router").map { workers(in: $0, effects) })
     }
 
     /// The arguments with placeholders for the address of the service and for the weights.
-    private func arguments(of command: FoundCommand, _ findings: ScriptFindings, _ service: String) -> [Argument] {
-        let engine = findings.commands.first { $0.program == .engine }
+    private func arguments(of command: FoundCommand, _ effects: ScriptEffects, _ service: String) -> [Argument] {
+        let engine = effects.commands.first { $0.program == .engine }
         let weights = engine?.value(Flag.model) ?? ""
         return command.arguments.map { argument in
             var argument = argument
@@ -70,7 +70,7 @@ extension Profile {
     }
 
     /// Replaces the addresses of the workers. The scheduler repeats the argument for every group.
-    private func workers(in argument: Argument, _ findings: ScriptFindings) -> Argument {
+    private func workers(in argument: Argument, _ effects: ScriptEffects) -> Argument {
         let (prefill, decode) = ("{prefill_url}", "{decode_url}")
         switch argument.flag {
         case "--prefill":
@@ -78,7 +78,7 @@ extension Profile {
             return Argument(argument.flag, [prefill] + bootstrap)
         case "--decode": return Argument(argument.flag, [decode])
         case "--worker-urls":
-            let nodes = findings.commands.filter { $0.role == .prefill }
+            let nodes = effects.commands.filter { $0.role == .prefill }
             let hosts = nodes.compactMap(\.host)
             let ports = nodes.map { $0.number(["--port"]) }
             let urls = argument.values.map { url in

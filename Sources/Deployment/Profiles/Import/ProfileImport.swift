@@ -7,7 +7,7 @@ public import YAML
 public typealias RecipeReport = (_ place: SourceLocation, _ message: String) -> Void
 
 /// What the scripts of one deployment set and start on all nodes together.
-public struct ScriptFindings {
+public struct ScriptEffects {
     let commands: [FoundCommand]
     /// What the page says, such as `Model` and `Cards`.
     let facts: [String: String]
@@ -26,19 +26,19 @@ extension Profile {
     /// The profile of a recipe. Its deviations are the differences from the recipe.
     ///
     /// - Parameters:
-    ///   - findings: the commands. At least one is an engine.
+    ///   - effects: the commands. At least one is an engine.
     ///   - name: the name of the new profile.
     ///   - report: receives what a person must complete.
-    public init(importing findings: ScriptFindings, name: String, report: RecipeReport) {
-        let engines = findings.commands.filter { $0.program == .engine }
-        let (engine, facts) = (engines[0], findings.facts)
+    public init(importing effects: ScriptEffects, name: String, report: RecipeReport) {
+        let engines = effects.commands.filter { $0.program == .engine }
+        let (engine, facts) = (engines[0], effects.facts)
         let hardware = facts["Hardware"] ?? "Atlas 800I A3"
         let hasSingleDie = !hardware.contains("A3") && hardware.contains(/A2|950/)
         self.init(
             name: name, model: facts["Model"] ?? engine.value(["--served-model-name"]) ?? name,
             hardware: hardware, cards: 1, devicesPerCard: hasSingleDie ? 1 : 2,
             quantization: facts["Quantization"], command: engine.command,
-            sysctl: findings.sysctl, governor: findings.governor, unset: findings.unset,
+            sysctl: effects.sysctl, governor: effects.governor, unset: effects.unset,
             source: engines.flatMap(\.source).uniqued)
         for other in engines where other.command != command {
             report(other.place, "command is the same for all engines of a profile: \(command.joined(separator: " "))")
@@ -46,8 +46,8 @@ extension Profile {
         for other in engines where other.source != source {
             report(other.place, "source is the same for all engines of a profile: \(source.joined(separator: " "))")
         }
-        addRoles(findings, report)
-        addServices(findings, report)
+        addRoles(effects, report)
+        addServices(effects, report)
         cards = cardsInUse
         if let stated = facts["Cards"].flatMap({ Int($0) }), stated != cards {
             report(engine.place, "this takes \(cards) cards; the page says \(stated)")
@@ -56,12 +56,12 @@ extension Profile {
         spreadGenerations()
     }
 
-    private mutating func addRoles(_ findings: ScriptFindings, _ report: RecipeReport) {
+    private mutating func addRoles(_ effects: ScriptEffects, _ report: RecipeReport) {
         for role in [Role.prefill, .decode, .mixed] {
-            let groups = findings.commands.groups(of: role)
+            let groups = effects.commands.groups(of: role)
             if groups.isEmpty { continue }
             var imported = ImportedRole(role: role, recorded: groups, profile: self)
-            imported.add(hosts: findings.hosts, report: report)
+            imported.add(hosts: effects.hosts, report: report)
             self = imported.profile
         }
         // What all roles have in common is written once.

@@ -176,15 +176,15 @@ import YAML
         #expect(
             try parse(Self.smallest + gate).deployment.policy.launchGate
                 == .check(accepting: [
-                    AcceptedFinding(check: .dies, node: node, die: DieID(5)),
-                    AcceptedFinding(check: .settings),
+                    GateException(check: .dies, node: node, die: DieID(5)),
+                    GateException(check: .settings),
                 ]))
     }
 
     @Test(arguments: [
         ("{always: true}", LaunchGateMode.check(accepting: [], always: true)),
         ("{always: false}", .check(accepting: [])),
-        ("{accept: [{check: 13}], always: true}", .check(accepting: [AcceptedFinding(check: .settings)], always: true)),
+        ("{accept: [{check: 13}], always: true}", .check(accepting: [GateException(check: .settings)], always: true)),
     ])
     func `the launch gate can also be enabled for an operator's own engine command`(text: String, mode: LaunchGateMode)
         throws

@@ -119,8 +119,8 @@ import Testing
         }
     }
 
-    private func check(_ bench: StoreBench) throws -> DirectoryFinding {
-        var found: DirectoryFinding?
+    private func check(_ bench: StoreBench) throws -> DirectoryState {
+        var found: DirectoryState?
         bench.opened.store.checkDirectory { found = $0 }
         _ = bench.loop.run(within: timeout) { found != nil }
         return try #require(found)

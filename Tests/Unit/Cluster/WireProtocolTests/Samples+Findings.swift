@@ -10,15 +10,15 @@ extension Sample {
     private static let shard = ShardID(group: GroupName("prefill-0"), generation: Generation(3), rank: NodeRank(1))
 
     static let findings: [Sample] = [
-        Sample("findings of a node whose shards are well", .findings(NodeLogFindings(node: NodeID("n"), shards: []))),
+        Sample("findings of a node whose shards are well", .findings(NodeLogReport(node: NodeID("n"), shards: []))),
         Sample(
             "findings",
             .findings(
-                NodeLogFindings(
+                NodeLogReport(
                     node: NodeID("node-2"),
                     shards: [
-                        ShardLogFindings(shard: shard, findings: []),
-                        ShardLogFindings(
+                        ShardLogReport(shard: shard, findings: []),
+                        ShardLogReport(
                             shard: shard,
                             findings: [
                                 LogFinding(

@@ -58,7 +58,7 @@ extension Sample {
         var policy = Policy()
         if engine == .rehearsal { (policy.launchGate, policy.timing.canaryInterval) = (.off, nil) }
         guard engine == .sglang else { return policy }
-        let finding = AcceptedFinding(check: .dies, node: NodeID("node-1"), die: DieID(5))
+        let finding = GateException(check: .dies, node: NodeID("node-1"), die: DieID(5))
         policy.launchGate = .check(accepting: [finding], always: true)
         policy.hasPreflight = true
         policy.returnsFromFallback = false

@@ -72,7 +72,7 @@ import Testing
     @Test func `an npu-smi that the driver refuses is a risk unless that is accepted`() throws {
         let blind = try doctorReport("inventory.dies", NodeFault.refused)
         #expect(blind.gate().filter { $0.effect != .unknown }.map(\.effect) == [.risk, .risk])
-        let accepted = [AcceptedFinding(check: .holders), AcceptedFinding(check: .dies)]
+        let accepted = [GateException(check: .holders), GateException(check: .dies)]
         #expect(!blind.gate(accepting: accepted).contains { $0.effect == .risk })
     }
 
@@ -82,14 +82,14 @@ import Testing
     }
 
     @Test(arguments: [
-        (AcceptedFinding(check: .dies), [5, 6]),
-        (AcceptedFinding(check: .dies, node: NodeID("node-1")), [5, 6]),
-        (AcceptedFinding(check: .dies, node: NodeID("node-1"), die: DieID(6)), [6]),
-        (AcceptedFinding(check: .dies, node: NodeID("node-2")), []),
-        (AcceptedFinding(check: .holders), []),
+        (GateException(check: .dies), [5, 6]),
+        (GateException(check: .dies, node: NodeID("node-1")), [5, 6]),
+        (GateException(check: .dies, node: NodeID("node-1"), die: DieID(6)), [6]),
+        (GateException(check: .dies, node: NodeID("node-2")), []),
+        (GateException(check: .holders), []),
     ])
     func `an accepted finding does not prevent the launch, separately for each die`(
-        accepted: AcceptedFinding, dies: [Int]
+        accepted: GateException, dies: [Int]
     ) throws {
         let gate = try alarms().gate(accepting: [accepted])
         let spared = gate.filter { $0.effect == .accepted }.flatMap(\.dies).map(\.value)
@@ -156,10 +156,10 @@ import Testing
 
     @Test func `an accepted finding is parsed from JSON to the same value`() throws {
         for accepted in [
-            AcceptedFinding(check: .tls),
-            AcceptedFinding(check: .dies, node: NodeID("a"), die: DieID(3)),
+            GateException(check: .tls),
+            GateException(check: .dies, node: NodeID("a"), die: DieID(3)),
         ] {
-            #expect(try AcceptedFinding(json: JSONValue(parsing: accepted.json.compact)) == accepted)
+            #expect(try GateException(json: JSONValue(parsing: accepted.json.compact)) == accepted)
         }
     }
 }
