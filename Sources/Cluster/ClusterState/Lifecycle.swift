@@ -49,7 +49,7 @@ extension ReplicatedState {
     private func isUntestedEngine(_ group: Assignment, _ record: GroupRecord) -> Bool {
         guard group.role.isEngine else { return false }
         let isAddedGroup = record.generation == .none && provenRevision > 0
-        return record.needsTest || isChanged(group) || isAddedGroup || servingPredecessor(of: group.name) != nil
+        return record.needsTest || differsFromProven(group) || isAddedGroup || servingPredecessor(of: group.name) != nil
     }
 
     /// Takes over a generation whose launch was lost with disks. Without an assignment, the generation ends.
@@ -264,7 +264,7 @@ extension ReplicatedState {
         if cause.kind == .byOperator { return true }
         guard cause.kind == .planChanged else { return false }
         // Only an operator changes the deployment or drains a node. Other plan changes are automatic.
-        let hasNewDeployment = old.revision != revision && !isOwnRevision
+        let hasNewDeployment = old.revision != revision && !isFallbackOrReturn
         let isDrained = cordonedRank(of: old.assignment, .drain) != nil
         return hasNewDeployment || isDrained
     }

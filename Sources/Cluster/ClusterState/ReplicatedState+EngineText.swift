@@ -64,8 +64,8 @@ extension ClusterEvent {
     public var withoutEngineText: ClusterEvent {
         let shown: Content =
             switch content {
-            case .undone(let revision, let proven, let id, let reason):
-                .undone(revision: revision, returnsTo: proven, id, reason.withoutEngineText)
+            case .undone(let revision, let restored, let id, let reason):
+                .undone(revision: revision, returnsTo: restored, id, reason.withoutEngineText)
             case .retired(let id, let reason): .retired(id, reason.withoutEngineText)
             case .ejected(let id, let finding): .ejected(id, finding.withoutEngineText)
             case .launched(let group, let generation, let end):

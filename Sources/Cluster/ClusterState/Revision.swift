@@ -152,7 +152,7 @@ extension ReplicatedState {
     var strategy: Strategy { revisions.last?.strategy ?? Strategy() }
 
     /// Whether the leader has made the revision in force, for a fallback or the return from one.
-    var isOwnRevision: Bool {
+    var isFallbackOrReturn: Bool {
         if case .retry = revisions.last?.author { true } else { isFallback }
     }
 
@@ -178,7 +178,7 @@ extension ReplicatedState {
     }
 
     /// Whether the revision in force launches a group differently than the proven one.
-    func isChanged(_ group: Assignment) -> Bool {
+    func differsFromProven(_ group: Assignment) -> Bool {
         guard provenRevision != revision, let proven = deployment(ofRevision: provenRevision) else { return false }
         return !proven.runsTheSame(group)
     }

@@ -93,7 +93,7 @@ struct FallbackRules: Rules {
         let failures = state.record(of: group.name).failures
         let isBudgetUsed = state.hasFailed(group.name) && failures >= timing.restartBudget
         guard isBlocked || isBudgetUsed else { return false }
-        return state.isOwnRevision || state.isLaunchProven(of: group.name)
+        return state.isFallbackOrReturn || state.isLaunchProven(of: group.name)
     }
 
     // MARK: - The return

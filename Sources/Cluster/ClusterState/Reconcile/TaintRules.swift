@@ -115,7 +115,8 @@ struct TaintRules: Rules {
         let interval = timing.obstacleLimit / 2
         let isBetweenNodes = found.obstacles.contains { $0.node == nil || !$0.isAboutWeightsOrVersions }
         guard group.role.isEngine, isBetweenNodes else { return }
-        guard found.hasBlocked(group.nodes, for: interval), state.isOwnRevision || state.isLaunchProven(of: group.name)
+        guard found.hasBlocked(group.nodes, for: interval),
+            state.isFallbackOrReturn || state.isLaunchProven(of: group.name)
         else { return }
         let lastFailure = state.record(of: group.name).ends.evidence.last?.time
         if let lastFailure, stamp.time - lastFailure < interval { return }

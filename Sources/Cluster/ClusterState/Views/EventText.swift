@@ -17,9 +17,9 @@ extension ClusterEvent {
             """
         case .retried(let revision, let profile, let wanted):
             "deployment \(profile), revision \(revision): revision \(wanted) returns, and its fallback ends"
-        case .undone(let revision, let proven, let id, let reason):
+        case .undone(let revision, let restored, let id, let reason):
             """
-            revision \(revision) is rolled back, and the deployment of revision \(proven) is in force again: \
+            revision \(revision) is rolled back, and the deployment of revision \(restored) is in force again: \
             \(id.group) failed: \(reason.text)
             """
         case .retired(_, let reason): reason.text
