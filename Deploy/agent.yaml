@@ -195,8 +195,8 @@ model_path: /data/glm-5.1-w4a8
 #                            # again; also how long a group must serve after a failure before a change goes on
 #   unresponsive_after: 60s  # the shortest time for which an engine fails its tests before its group restarts
 #   canary_interval: 10s     # how often a test request checks the answers of each group; or off
-#   backoff_initial: 5s      # the pause before the first restart; each further failure doubles it
-#   backoff_limit: 10m       # the longest pause before a restart
+#   backoff_initial: 5s      # the wait before the first restart; each further failure doubles it
+#   backoff_limit: 10m       # the longest wait before a restart
 #   restart_budget: 5        # the fallback runs after so many failures in a row; a deployment that has never served is
 #                            # given up
 #   settle_after: 5m         # how long a group must serve before its earlier failures no longer count, and before a

@@ -16,7 +16,7 @@ final class DiskMonitor {
     /// How long a problem that is over stays in `status`.
     private static let noteLifetime = Duration.seconds(300)
     /// The shortest time between two log lines about slow writes.
-    private static let slowLogPause = Duration.seconds(60)
+    private static let slowLogInterval = Duration.seconds(60)
     private static let formerLogsInterval = Duration.seconds(60)
 
     private let loop: Loop
@@ -90,7 +90,7 @@ final class DiskMonitor {
         }
         notes.set(.disk, [note], logs: false)
         guard loop.now >= slowLogDue else { return }
-        slowLogDue = loop.now + Self.slowLogPause
+        slowLogDue = loop.now + Self.slowLogInterval
         log(.warning, "\(note.text(on: node)): find out what else uses the disk")
     }
 

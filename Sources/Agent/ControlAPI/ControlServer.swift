@@ -20,17 +20,17 @@ public final class ControlServer {
     /// The steps of requests that wait for their turn, the oldest first.
     private var waiting: [(exchange: Exchange, step: () throws -> Void)] = []
     private var lastClient = ""
-    private lazy var pause = LoopTimer(loop) { [weak self] in self?.takeTurn() }
+    private lazy var turnTimer = LoopTimer(loop) { [weak self] in self?.takeTurn() }
     /// How long a request waits for the end of an election. With the ten seconds for a commit, this stays below the
     /// timeout of a command.
     var electionLimit = Duration.seconds(4)
     /// The steps of requests that met an election. They are repeated together.
     private var postponed: [(exchange: Exchange, step: () throws -> Void)] = []
-    private lazy var electionPause = LoopTimer(loop) { [weak self] in
+    private lazy var electionTimer = LoopTimer(loop) { [weak self] in
         guard let self else { return }
         waiting += postponed
         postponed = []
-        if !pause.isArmed { takeTurn() }
+        if !turnTimer.isArmed { takeTurn() }
     }
 
     /// Starts to listen.
@@ -75,7 +75,7 @@ public final class ControlServer {
     /// Runs one step in each millisecond at most. So a flood of requests does not delay the messages of other agents.
     private func inTurn(_ exchange: Exchange, _ step: @escaping () throws -> Void) {
         waiting.append((exchange, step))
-        if !pause.isArmed { takeTurn() }
+        if !turnTimer.isArmed { takeTurn() }
     }
 
     private func takeTurn() {
@@ -85,7 +85,7 @@ public final class ControlServer {
         let next = waiting.firstIndex { $0.exchange.request.peer.client != lastClient } ?? 0
         let (exchange, step) = waiting.remove(at: next)
         lastClient = exchange.request.peer.client
-        pause.arm(after: .milliseconds(1))
+        turnTimer.arm(after: .milliseconds(1))
         exchange.attempt(step)
     }
 
@@ -184,7 +184,7 @@ public final class ControlServer {
                 self?.operate(request, for: exchange, until: deadline, then: step)
             }
             postponed.append((exchange, again))
-            if !electionPause.isArmed { electionPause.arm(after: .milliseconds(200)) }
+            if !electionTimer.isArmed { electionTimer.arm(after: .milliseconds(200)) }
         }
     }
 

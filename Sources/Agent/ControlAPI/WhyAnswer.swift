@@ -62,7 +62,7 @@ extension WhyAnswer {
         let head = "\(group) is \(state) (generation \(generation))"
         guard let waitsFor else { return [head + (why.isEmpty ? "" : ": \(why.printable)")] }
         return [
-            head, "\(state == .backoff ? "It pauses after" : "It waits:") \(waitsFor.printable)",
+            head, "\(state == .backoff ? "It is in its backoff after" : "It waits:") \(waitsFor.printable)",
         ]
     }
 

@@ -16,7 +16,7 @@ public final class ContainerInit {
     private var result: Result<Int32, UVError> = .success(0)
     private var restart: LoopTimer?
 
-    private static let restartPause = Duration.seconds(2)
+    private static let restartDelay = Duration.seconds(2)
 
     /// Runs until a signal has ended the agent and all engines, or until the agent fails while no engine runs.
     /// - Returns: the exit code.
@@ -60,7 +60,7 @@ public final class ContainerInit {
             isStopping = true
         }
         if isStopping { return stop() }
-        restart = loop.after(Self.restartPause) { [self] in start() }
+        restart = loop.after(Self.restartDelay) { [self] in start() }
         reap()
     }
 

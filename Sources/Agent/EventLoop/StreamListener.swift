@@ -14,7 +14,7 @@ public final class StreamListener {
     /// libuv would accept all waiting connections at once, and a flood would delay everything else on the loop.
     private static let acceptsPerMillisecond = 8
     private var recentAccepts = 0
-    private var pause: LoopTimer?
+    private var delay: LoopTimer?
 
     /// Listens on a TCP port. Port 0 lets the system choose one.
     /// - Parameters:
@@ -87,7 +87,7 @@ public final class StreamListener {
     private func acceptInTurn() {
         recentAccepts += 1
         if recentAccepts == 1 {
-            pause = handle.loop?.after(.milliseconds(1)) { [weak self] in
+            delay = handle.loop?.after(.milliseconds(1)) { [weak self] in
                 guard let self else { return }
                 let isHeld = recentAccepts > Self.acceptsPerMillisecond
                 recentAccepts = 0

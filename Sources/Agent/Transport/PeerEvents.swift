@@ -80,7 +80,7 @@ public struct TransportConfiguration {
     public var redial = Backoff(initial: .milliseconds(100), limit: .seconds(1))
     /// How long sent bytes may stay unacknowledged before the stream is closed.
     ///
-    /// TCP doubles the pause between its retransmissions. So after a network failure, a stream may stay silent for as
+    /// TCP doubles the backoff between its retransmissions. So after a network failure, a stream may stay silent for as
     /// long again as the failure lasted. By then membership would declare a healthy peer dead, which it does after 1.7
     /// s at the earliest. A new stream is ready sooner. The kernel counts from its first retransmission, 0.2 s after
     /// the bytes were sent.

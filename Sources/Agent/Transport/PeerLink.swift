@@ -128,11 +128,11 @@ final class PeerLink {
             ))
     }
 
-    /// Schedules the next dial. The pause counts from the start of the last dial. After a dial that timed out, the next
+    /// Schedules the next dial. The backoff counts from the start of the last dial. After a dial that timed out, the next
     /// one starts at once, so that a healed network is noticed soon.
     private func dialLater() {
-        let pause = local.configuration.redial.delay(attempt: min(failuresInARow, 16), using: &generator)
-        retry?.arm(at: dialBegan + pause)
+        let backoff = local.configuration.redial.delay(attempt: min(failuresInARow, 16), using: &generator)
+        retry?.arm(at: dialBegan + backoff)
     }
 
     // MARK: - Choosing

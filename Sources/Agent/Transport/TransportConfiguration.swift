@@ -67,19 +67,19 @@ final class LocalEnd {
 
 /// Limits the number of log lines about similar events.
 struct LogLimiter {
-    private static let pause = Duration.seconds(30)
+    private static let interval = Duration.seconds(30)
     private static let subjectLimit = 256
     private var subjects: [String: (last: Instant, suppressed: Int)] = [:]
 
     /// - Returns: nil if the line must not be logged; otherwise a text to append to it.
     mutating func admit(_ subject: String, at now: Instant) -> String? {
-        if let known = subjects[subject], now - known.last < Self.pause {
+        if let known = subjects[subject], now - known.last < Self.interval {
             subjects[subject]?.suppressed += 1
             return nil
         }
         let suppressed = subjects[subject]?.suppressed ?? 0
         if subjects.count >= Self.subjectLimit {
-            subjects = subjects.filter { now - $0.value.last < Self.pause }
+            subjects = subjects.filter { now - $0.value.last < Self.interval }
         }
         guard subjects.count < Self.subjectLimit else { return nil }
         subjects[subject] = (now, 0)

@@ -1,4 +1,4 @@
-// What follows from the failures of a group: the pause before its next start, the nodes that it leaves, and whether it
+// What follows from the failures of a group: the backoff before its start, the nodes that it leaves, and whether it
 // may be given up. `EndHistory` judges the failures, and this file keeps the result in the state.
 
 public import Base

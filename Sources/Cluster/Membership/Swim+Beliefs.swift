@@ -138,8 +138,8 @@ extension Swim {
             change(position, to: .suspect, incarnation, by: accuser)
         }
         if peers[position].recheckAt == nil, isOwn || verifiesGossip(about: peers[position]) {
-            let pause = isOwn ? configuration.suspectRecheckInterval : .zero
-            peers[position].recheckAt = now + pause
+            let delay = isOwn ? configuration.suspectRecheckInterval : .zero
+            peers[position].recheckAt = now + delay
         }
         refreshAttention(position)
         guard isNew else { return }

@@ -237,7 +237,7 @@ extension Profile {
     }
 
     /// How long a prefill group must be down before all decode groups forget it. This is the number of failed
-    /// heartbeats that SGLang allows, plus half an interval. Without this pause, decode would take a new generation at
+    /// heartbeats that SGLang allows, plus half an interval. Without this wait, decode would take a new generation at
     /// the same addresses for the old one.
     public var decodeHeartbeatTimeout: Duration {
         let variables = role(.decode).map { environment(of: $0) } ?? []

@@ -12,7 +12,7 @@ import WireProtocol
 
 /// Records the leader, the present nodes and their keys, and changes the participants.
 struct RosterUpdater: Sendable {
-    /// The pause after a refused change. A node whose log is behind needs time to catch up.
+    /// The delay after a refused change. A node whose log is behind needs time to catch up.
     private static let retryDelay = Duration.seconds(1)
 
     /// The nodes whose stored state could not be checked when this leader began the cluster, or when it continued

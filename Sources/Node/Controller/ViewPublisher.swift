@@ -10,7 +10,7 @@ import WireProtocol
 /// Makes the leader's view, and sends it.
 struct ViewPublisher: Sendable {
     /// The minimum time between two views. Changes within this time are sent together.
-    private static let viewPause = Duration.milliseconds(200)
+    private static let viewInterval = Duration.milliseconds(200)
 
     /// When to send the view next even if it did not change.
     private(set) var nextDeadline: Instant
@@ -74,7 +74,7 @@ struct ViewPublisher: Sendable {
         shownView = view
         if view != lastView { nextDeadline = min(nextDeadline, max(now, nextViewAt)) }
         guard nextDeadline <= now else { return }
-        nextViewAt = now + Self.viewPause
+        nextViewAt = now + Self.viewInterval
         nextDeadline = now + configuration.reportInterval
         lastView = view
         let frame = WireMessage.view(view).frame

@@ -62,7 +62,7 @@ struct Directory: NodePart, Sendable {
     var sources: Sources?
     /// The revocation that an operator has begun on this node.
     var ownRevocation: PendingRevocation?
-    /// The revocations that other nodes have asked for, in the order of their turns. Each stays for the pause after it.
+    /// The revocations that other nodes have asked for, in the order of their turns. Each stays for its cooldown.
     var askedRevocations: [PendingRevocation] = []
 
     /// How the deployment in this node's file differs from the agreed one. Nil if it may have been agreed once.

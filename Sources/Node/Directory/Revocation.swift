@@ -13,8 +13,8 @@ import WireProtocol
 enum Turn {
     /// Enough for an election and a commit, or to connect and to get the log.
     static let duration = Duration.seconds(10)
-    /// The pause before the next turn.
-    static let pause = Duration.seconds(50)
+    /// The cooldown before the next turn.
+    static let cooldown = Duration.seconds(50)
 }
 
 /// A revocation that is not in the log yet.
@@ -67,7 +67,7 @@ extension Directory {
             ownRevocation = nil
         }
         askedRevocations.removeAll { [now] in
-            $0.until + Turn.pause <= now || revoked[$0.node] != nil || revoked[$0.asker] != nil
+            $0.until + Turn.cooldown <= now || revoked[$0.node] != nil || revoked[$0.asker] != nil
         }
     }
 }

@@ -28,7 +28,7 @@ struct RosterKnowledge: Equatable, Sendable {
     var onDisk: Roster?
     /// The newest roster received from another node, if it is newer than the applied one.
     var update: Received?
-    /// The last trial. It stays for the pause after it.
+    /// The last trial. It stays for the cooldown after it.
     var trial: Trial?
     /// The newest received roster that does not contain this node.
     var removal: Received?
@@ -98,10 +98,10 @@ extension Directory {
     }
 
     /// The leader may have got another address or key during the absence of this node. So a node without a leader tries
-    /// those of a newer roster for one turn. In the pause after it, the true nodes connect if that roster was forged.
+    /// those of a newer roster for one turn. In the cooldown after it, the true nodes connect if that roster was forged.
     /// - Returns: the addresses and keys that count now.
     private mutating func advanceTrial(of update: RosterUpdate?) -> RosterUpdate? {
-        if let trial = nodes.roster.trial, trial.until + Turn.pause <= now {
+        if let trial = nodes.roster.trial, trial.until + Turn.cooldown <= now {
             nodes.roster.trial = nil
         }
         guard let update, update.serial > ownRoster.serial else { return nil }

@@ -14,7 +14,7 @@ import WireProtocol
 /// Decides which messages the leader gets, and when.
 struct ReportSender: Sendable {
     /// The minimum time between two inventories. They are long, and no decision about them is urgent.
-    static let inventoryPause = Duration.seconds(10)
+    static let inventoryInterval = Duration.seconds(10)
     private static let findingsInterval = Duration.seconds(4)
 
     /// The newest inventory of this node.
@@ -57,13 +57,13 @@ struct ReportSender: Sendable {
         return messages
     }
 
-    /// `inventoryPause` does not apply while this node leads, because its inventory then crosses no network.
+    /// `inventoryInterval` does not apply while this node leads, because its inventory then crosses no network.
     private mutating func takeDueInventory(seeing view: NodeView) -> SentInventory? {
         guard let inventory else { return nil }
         let leads = view.leader?.node == view.configuration.local
         guard leads || inventoryDue <= view.now else { return nil }
         guard sentInventory.offer(inventory, to: view.leader, at: view.now) else { return nil }
-        if !leads { inventoryDue = view.now + Self.inventoryPause }
+        if !leads { inventoryDue = view.now + Self.inventoryInterval }
         return inventory
     }
 }

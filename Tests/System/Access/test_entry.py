@@ -160,7 +160,7 @@ class Change(ClusterTest):
         began = time.monotonic()
         with stream(BALANCER) as response:
             self.assertEqual(response.status, 503)
-        self.assertAlmostEqual(time.monotonic() - began, 2.64, delta=0.8, msg="five growing pauses")
+        self.assertAlmostEqual(time.monotonic() - began, 2.64, delta=0.8, msg="five growing backoffs")
         with concurrent.futures.ThreadPoolExecutor() as pool:
             waiting = pool.submit(failure, BALANCER)
             time.sleep(0.5)

@@ -52,7 +52,7 @@ import WireProtocol
         let moved = ConfiguredNode(node: node, address: "10.9.9.9")
         var update = RosterUpdate(serial: 9, nodes: [log.configuration.nodes[0], moved], fences: [])
         update.credentials = [node: Credential(key: NodeKey("new"))]
-        for (wait, key) in [(.zero, "new"), (Turn.duration, "old"), (Turn.pause, "new")] {
+        for (wait, key) in [(.zero, "new"), (Turn.duration, "old"), (Turn.cooldown, "new")] {
             log.pass(wait)
             _ = dials(after: .roster(update, from: NodeID("node-2")))
             #expect(directory.nodes.contacts.credentials[node]?.key == NodeKey(key))

@@ -67,7 +67,7 @@ import WireProtocol
         let leader = try #require(cluster.leader)
         cluster.simulation.crashAgent(leader)
         cluster.wait { $0.leader != nil && $0.leader != leader }
-        cluster.pass(ReportSender.inventoryPause + .seconds(2))
+        cluster.pass(ReportSender.inventoryInterval + .seconds(2))
         let next = try #require(cluster.leader)
         for index in cluster.indices where index != leader {
             #expect(try ask(&cluster, next, of: index) == Int64(index))
@@ -103,7 +103,7 @@ import WireProtocol
             told.append(try ask(&cluster, other, of: other))
         }
         #expect(told == [1, 1, 1, 1])
-        cluster.pass(ReportSender.inventoryPause)
+        cluster.pass(ReportSender.inventoryInterval)
         #expect(try ask(&cluster, other, of: other) == 3)
         #expect(cluster.simulation.transcript.contains { $0.contains("too long to be sent") })
     }

@@ -36,7 +36,7 @@ extension Cluster {
             let found = simulation.facts(for: try machine(index).hostPlan(), launchOf: nil, on: index)
             simulation.give(.inventoried(found.inventory.digest, document: Document(found)), to: index)
         }
-        pass(ReportSender.inventoryPause + .seconds(2))
+        pass(ReportSender.inventoryInterval + .seconds(2))
     }
 
     fileprivate func taints(of index: Int) throws -> [ClusterStatus.Taint.Cause] {

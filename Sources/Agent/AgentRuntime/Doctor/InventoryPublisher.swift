@@ -1,5 +1,5 @@
 // Publishes the inventory. The members get its digest by gossip, and the leader gets all of it. The dies are read every
-// minute. A whole inventory follows if they have changed, if the deployment has, and after a pause.
+// minute. A whole inventory follows if they have changed, if the deployment has, and after a delay.
 
 import Planning
 import Ascend
@@ -77,8 +77,8 @@ final class InventoryPublisher {
             guard let self else { return }
             // The tools run for at most a tenth of the time on an idle node, and a hundredth beside an engine.
             let subject = subject(of: plan)
-            let pause = min((driver.loop.now - began) * (subject.isIdle ? 10 : 100), .seconds(3600))
-            (last, isBusy) = ((subject, found.inventory, began + pause), false)
+            let delay = min((driver.loop.now - began) * (subject.isIdle ? 10 : 100), .seconds(3600))
+            (last, isBusy) = ((subject, found.inventory, began + delay), false)
             let missing = found.inventory.scriptsMissingInImage(of: subject.request.sources)
             notes.set(.image, missing.map { .missingScript(path: $0) })
             driver.give(.inventoried(found.inventory.digest, document: Document(found)))

@@ -44,16 +44,16 @@ struct Outbox {
     /// Ten events stay below the 20 kB that Feishu and DingTalk accept.
     static let eventsPerMessage = 10
     /// DingTalk blocks a sender of more than 20 messages in a minute.
-    static let shortestPause = Duration.milliseconds(3500)
-    static let longestPause = Duration.seconds(60)
+    static let shortestBackoff = Duration.milliseconds(3500)
+    static let longestBackoff = Duration.seconds(60)
     /// How long an event may wait, and how long a failure is shown.
     static let lifetime = Duration.seconds(3600)
 
     private typealias Entry = (notice: Notice, expires: Instant)
     private var waiting: [Entry] = []
     private var sending: [Entry] = []
-    private var pause = shortestPause
-    private var pauseEnds = Instant.zero
+    private var backoff = shortestBackoff
+    private var backoffEnds = Instant.zero
     /// The last failure. Nil if the receiver has accepted a message since.
     private(set) var failure: (reason: String, expires: Instant)?
     private(set) var deliveredEvents = 0
@@ -64,7 +64,7 @@ struct Outbox {
     /// When `takeMessage` is due. Nil if the outbox is idle or waits for an answer.
     var deadline: Instant? {
         guard sending.isEmpty else { return nil }
-        return waiting.isEmpty ? failure?.expires : pauseEnds
+        return waiting.isEmpty ? failure?.expires : backoffEnds
     }
 
     /// Adds an event. A full outbox drops its oldest waiting event.
@@ -77,7 +77,7 @@ struct Outbox {
     mutating func takeMessage(at now: Instant) -> [Notice]? {
         if let failure, failure.expires <= now { self.failure = nil }
         dropOldest(waiting.count { $0.expires <= now })
-        guard sending.isEmpty, !waiting.isEmpty, pauseEnds <= now else { return nil }
+        guard sending.isEmpty, !waiting.isEmpty, backoffEnds <= now else { return nil }
         sending = Array(waiting.prefix(Self.eventsPerMessage))
         waiting.removeFirst(sending.count)
         return sending.map(\.notice)
@@ -93,8 +93,8 @@ struct Outbox {
             deliveredEvents += sending.count
         }
         sending = []
-        pause = failure?.mayRetry == true ? min(pause * 2, Self.longestPause) : Self.shortestPause
-        pauseEnds = now + pause
+        backoff = failure?.mayRetry == true ? min(backoff * 2, Self.longestBackoff) : Self.shortestBackoff
+        backoffEnds = now + backoff
         record(failure, at: now)
     }
 

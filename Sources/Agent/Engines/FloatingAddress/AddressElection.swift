@@ -85,7 +85,7 @@ struct AddressElection {
     }
 
     mutating func tick(at now: Instant) -> [Action] {
-        // After a long pause of this process the kernel has removed the address, and another node may have it.
+        // After a long stall of this process the kernel has removed the address, and another node may have it.
         let hasExpired = now - tickedAt >= Self.lifetime
         tickedAt = now
         if state == .held { return hasExpired || mustYield(at: now) ? resign(at: now) : hold() }

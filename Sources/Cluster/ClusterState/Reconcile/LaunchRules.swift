@@ -10,7 +10,7 @@ struct LaunchRules: Rules {
     let isPlanCurrent: Bool
     let takeovers: [GroupName: Takeover]
 
-    /// How long before the end of a pause the launch gate begins to examine the nodes.
+    /// How long before the end of a backoff the launch gate begins to examine the nodes.
     private static let gateLead = Duration.seconds(10)
 
     /// An entry of the Raft log is limited.
@@ -63,7 +63,7 @@ struct LaunchRules: Rules {
     /// The first thing that an idle group waits for. The condition is `starting` if nothing is left.
     private func launchWait(of record: GroupRecord) -> Wait? {
         if let wait = obstacle(to: record) { return wait }
-        if let wait = pause(of: record) { return wait }
+        if let wait = backoff(of: record) { return wait }
         guard let group = state.plan?.group(record.name) else { return nil }
         var wait = lastObstacle(to: group, after: record.lastEnd) ?? Wait(.starting)
         wait.isLaunchNear = true
@@ -102,16 +102,16 @@ struct LaunchRules: Rules {
         return nodes.first(where: seen.unreported.contains).map { .firstReport($0) }
     }
 
-    /// The pause grows with each failure in a row.
-    private func pause(of record: GroupRecord) -> Wait? {
-        // Groups that have failed together get different pauses, and each leader computes the same ones.
+    /// The backoff grows with each failure in a row.
+    private func backoff(of record: GroupRecord) -> Wait? {
+        // Groups that have failed together get different backoffs, and each leader computes the same ones.
         var generator = SeededGenerator(seed: record.name.name.utf8.fnv1a &+ record.generation.value)
-        let pause = timing.backoff.delay(attempt: record.failures, using: &generator)
+        let backoff = timing.backoff.delay(attempt: record.failures, using: &generator)
         let gone = seen[record.name].goneFor
-        guard !situation.hasPassed(pause, gone) else { return nil }
+        guard !situation.hasPassed(backoff, gone) else { return nil }
         var wait = Wait(.backoff, .backoff(state.restartRule(of: record.name), lastEnd: record.lastEnd))
-        wait.launchIn = pause - gone
-        wait.isLaunchNear = situation.hasPassed(pause - Self.gateLead, gone)
+        wait.launchIn = backoff - gone
+        wait.isLaunchNear = situation.hasPassed(backoff - Self.gateLead, gone)
         return wait
     }
 

@@ -142,7 +142,7 @@ public struct Wait: Hashable, Sendable {
     public let condition: GroupCondition
     /// Nil if the condition says enough.
     public let reason: GroupReason?
-    /// The rest of the pause after a failure.
+    /// The rest of the backoff after a failure.
     public var launchIn: Duration?
     /// Whether a launch may follow soon, so the launch gate should examine the nodes.
     public var isLaunchNear = false

@@ -29,7 +29,7 @@ func showStatus(_ invocation: Invocation) throws -> ExitCode {
         } catch {
             view.draw("glm-agent: \(error)\n")
         }
-        view.pause(.seconds(1))
+        view.wait(.seconds(1))
     }
 }
 

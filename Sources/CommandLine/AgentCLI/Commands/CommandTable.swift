@@ -124,7 +124,7 @@ extension CommandSpec {
         name: "restart", run: restartGroup, summary: "restart a group on all its nodes",
         discussion: """
             The next generation loads on free nodes, passes a test request and gets the requests. Then the old one
-            finishes its requests and ends. Without free nodes, the group pauses if its role has other groups.
+            finishes its requests and ends. Without free nodes, the group stops if its role has other groups.
             Otherwise it borrows nodes from a role that has several groups, and gives them back.
 
             The command first shows these steps. If they interrupt the service, it asks for confirmation; in a

@@ -29,7 +29,7 @@ extension OptionSpec {
     static let undo = OptionSpec("undo", "restore the deployment that ran before the last change")
     static let atOnce = OptionSpec(
         "at-once", "end the groups now, without a successor and without finishing their requests")
-    static let noBorrow = OptionSpec("no-borrow", "never pause a group of another role to get nodes for a successor")
+    static let noBorrow = OptionSpec("no-borrow", "never stop a group of another role to get nodes for a successor")
     static let preview = OptionSpec("dry-run", "show the steps and what they cost; change nothing")
 
     static let confirmed = OptionSpec(

@@ -64,7 +64,7 @@ private func stay(_ cluster: RehearsalCluster, _ console: Console) {
             live.draw(status, below: (head + Array(kills.suffix(3))).text + "\n")
         }
         for _ in 0..<10 where !cluster.isInterrupted {
-            let keys = live.pause(.milliseconds(100), readsKeys: console.isTerminal)
+            let keys = live.wait(.milliseconds(100), readsKeys: console.isTerminal)
             cluster.wait(.milliseconds(1))
             guard keys.contains("x") else { continue }
             if cluster.absent != nil {

@@ -43,7 +43,7 @@ func showTop(_ invocation: Invocation) throws -> ExitCode {
         } catch {
             view.draw("glm-agent: \(error)\n")
         }
-        view.pause(.seconds(1))
+        view.wait(.seconds(1))
     }
 }
 

@@ -146,15 +146,15 @@ struct MaintenancePlanner {
         if let first = sole.first {
             // While no request is answered anyway, the groups may as well load together.
             guard !record.stopped.contains(where: isSole) else {
-                return pause(at: first, in: state)
+                return stopGroup(at: first, in: state)
             }
             let lenders = waiting.filter { !isSole($0.group.name) }.map(\.node)
-            return move(oneOf: sole, lenders: lenders, open: open, in: state) ?? pause(at: first, in: state)
+            return move(oneOf: sole, lenders: lenders, open: open, in: state) ?? stopGroup(at: first, in: state)
         }
         guard record.stopped.isEmpty else { return MaintenanceStep(start: record.stopped) }
         guard let node = waiting.first?.node else { return nil }
         let move = turn(of: node, in: state)
-        return isDirect(move, open: open, in: state) ? move : pause(at: node, in: state)
+        return isDirect(move, open: open, in: state) ? move : stopGroup(at: node, in: state)
     }
 
     /// Moves the only group of a role, or makes room for it. Nil if that cannot be done without an interruption.
@@ -167,7 +167,7 @@ struct MaintenancePlanner {
         }
         guard let borrowing = moves.first(where: { isHarmless($0, in: state) }) else { return nil }
         let finished = state.engines.filter { !$0.ranks.map(\.node).contains(where: open.contains) }
-        return lenders.lazy.map { pause(at: $0, in: state) }.first { isHarmless($0, in: state) }
+        return lenders.lazy.map { stopGroup(at: $0, in: state) }.first { isHarmless($0, in: state) }
             ?? finished.map { MaintenanceStep(stop: [$0.name]) }.last { isHarmless($0, in: state) }
             ?? borrowing
     }
@@ -176,7 +176,7 @@ struct MaintenancePlanner {
         nodes.contains { $0 == holder } ? 2 : nodes.contains { $0 == own } ? 1 : 0
     }
 
-    private func pause(at node: NodeID, in state: ReplicatedState) -> MaintenanceStep {
+    private func stopGroup(at node: NodeID, in state: ReplicatedState) -> MaintenanceStep {
         turn(of: node, stopping: state.engines(on: node).map(\.name), in: state)
     }
 

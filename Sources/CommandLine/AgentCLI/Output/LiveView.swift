@@ -34,7 +34,7 @@ final class LiveView {
 
     /// Waits for about this time. The user can scroll meanwhile, if the text is too high.
     /// - Returns: what the user has typed. Without `readsKeys`, keys are read only while the text is too high.
-    @discardableResult func pause(_ duration: Duration, readsKeys: Bool = false) -> String {
+    @discardableResult func wait(_ duration: Duration, readsKeys: Bool = false) -> String {
         let end = currentInstant() + duration
         var typed = ""
         while currentInstant() < end {

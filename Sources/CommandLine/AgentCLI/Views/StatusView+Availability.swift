@@ -85,11 +85,12 @@ extension Table.Cell {
 extension LossCost {
     fileprivate var text: String {
         let time = loadSeconds.map { " (\(shortDuration(.seconds($0 * Double(loadsWithoutAnswer)))))" } ?? ""
-        let pause = loadsWithoutAnswer == 0 ? "no pause" : "no answer for \(counted(loadsWithoutAnswer, "load"))\(time)"
+        let outage =
+            loadsWithoutAnswer == 0 ? "no outage" : "no answer for \(counted(loadsWithoutAnswer, "load"))\(time)"
         return switch outcome {
-        case .full: "\(pause), then as now"
-        case .reduced: "\(pause), then fewer groups"
-        case .fallback: "\(pause), then the fallback"
+        case .full: "\(outage), then as now"
+        case .reduced: "\(outage), then fewer groups"
+        case .fallback: "\(outage), then the fallback"
         case .outage: "no answer until it is back"
         }
     }

@@ -17,8 +17,8 @@ struct DrainedGoal: Goal {
         let names = nodes.joined(separator: " ")
         var progress = GoalState(
             done: "done: nothing runs on \(names)" + (mayReturn ? "; afterwards: glm-agent uncordon \(names)" : ""))
-        let paused = status.paused(since: before).map(\.name)
-        progress.pending = (groups(of: status).filter { !isSettled($0) }.map(\.name) + paused)
+        let interrupted = status.interrupted(since: before).map(\.name)
+        progress.pending = (groups(of: status).filter { !isSettled($0) }.map(\.name) + interrupted)
             .uniqued
             .flatMap { ServingGoal(group: $0).progress(at: status).pending }
         progress.addRollout(of: status)

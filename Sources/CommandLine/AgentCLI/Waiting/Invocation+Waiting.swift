@@ -153,7 +153,7 @@ extension Invocation {
             }
 
             if let ending = follower.ending(at: currentInstant()) { return ending }
-            view.pause(.milliseconds(250))
+            view.wait(.milliseconds(250))
         }
     }
 }

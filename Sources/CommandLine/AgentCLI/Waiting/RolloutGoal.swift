@@ -88,7 +88,7 @@ struct RolloutGoal: Goal {
     }
 }
 
-/// The next generation of a group serves, and so do the groups that have paused for it.
+/// The next generation of a group serves, and so do the groups that have stopped for it.
 struct RestartedGoal: Goal {
     let group: String
     let ended: UInt64?
@@ -106,7 +106,7 @@ struct RestartedGoal: Goal {
         }
         var progress = ServingGoal(group: group, ended: ended).progress(at: status)
 
-        progress.pending += status.paused(since: before).filter { $0.name != group }
+        progress.pending += status.interrupted(since: before).filter { $0.name != group }
             .flatMap { ServingGoal(group: $0.name).progress(at: status).pending }
         progress.addRollout(of: status)
         return progress
@@ -126,7 +126,7 @@ struct RestartedGoal: Goal {
 
 extension ClusterStatus {
     /// The groups that have served before, and have ended since. A group without nodes is not awaited.
-    func paused(since before: ClusterStatus) -> [Group] {
+    func interrupted(since before: ClusterStatus) -> [Group] {
         let served = before.allGroups.filter { $0.availability.serving == true }.map(\.name)
         return allGroups.filter {
             served.contains($0.name) && !$0.availability.unplaced

@@ -103,7 +103,7 @@ private struct WatchOutput {
         if console.isTerminal, !invocation.isJSON {
             guard isLast else {
                 live.draw(view.text, brief: view.briefText)
-                live.pause(.milliseconds(1))
+                live.wait(.milliseconds(1))
                 return
             }
             // The last report stays, so it may be higher than the terminal.

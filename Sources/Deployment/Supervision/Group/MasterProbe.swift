@@ -34,8 +34,8 @@ struct MasterProbe: Hashable, Sendable {
     mutating func beginIfDue(_ round: inout GroupRound) -> Bool {
         // An answer is valid for `stableView`, and two probes must fit into that time.
         let interval = min(round.policy.livenessInterval, round.policy.stableView / 2)
-        let pause = result == nil ? Self.resultLimit(round.policy) : interval
-        if let askedAt, round.waits(until: askedAt + pause) { return false }
+        let gap = result == nil ? Self.resultLimit(round.policy) : interval
+        if let askedAt, round.waits(until: askedAt + gap) { return false }
         askedAt = round.now
         result = nil
         round.decideAgain(at: round.now + interval)

@@ -145,7 +145,7 @@ struct RouteResults: Hashable, Sendable {
         var since = min(request.calledAt, now.earlier(by: failure.age))
         // After an episode, every second test is of its kind. Each stands for the time since the last one.
         if past != nil, failure.isFinal {
-            since = min(since, since.earlier(by: TestSchedule.shortPause * 2).notBefore(passedAt[request.call.kind]))
+            since = min(since, since.earlier(by: TestSchedule.shortGap * 2).notBefore(passedAt[request.call.kind]))
         }
         var new =
             episode

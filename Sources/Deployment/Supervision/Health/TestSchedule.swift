@@ -18,22 +18,22 @@ struct TestCost: Hashable, Sendable {
         if let duration { time = min(time ?? duration, duration) }
     }
 
-    func hasPaused(for pause: Duration, at now: Instant) -> Bool { lastAt.map { now - $0 >= pause } ?? true }
+    func hasWaited(for gap: Duration, at now: Instant) -> Bool { lastAt.map { now - $0 >= gap } ?? true }
 
-    /// The pause has a limit, because all measured tests may have waited.
-    func isInBudget(pauseLimit: Duration, at now: Instant) -> Bool {
-        hasPaused(for: min((time ?? .zero) * Self.parts, pauseLimit), at: now)
+    /// The gap has a limit, because all measured tests may have waited.
+    func isInBudget(gapLimit: Duration, at now: Instant) -> Bool {
+        hasWaited(for: min((time ?? .zero) * Self.parts, gapLimit), at: now)
     }
 }
 
 /// Plans the next call of a route that has no open request.
 struct TestSchedule {
     /// The time between two requests while something is in doubt.
-    static let shortPause = Duration.seconds(2)
-    private static let shortPauseLimit = Duration.seconds(600)
-    private static let longPauseLimit = Duration.seconds(3600)
-    /// A long test delays users and evicts their prefixes, also with room. It pauses for so many times its duration.
-    private static let longPauseFactor = 5
+    static let shortGap = Duration.seconds(2)
+    private static let shortGapLimit = Duration.seconds(600)
+    private static let longGapLimit = Duration.seconds(3600)
+    /// A long test delays users and evicts their prefixes, also with room. Its gap is so many times its duration.
+    private static let longGapFactor = 5
     /// The intervals between two tests of a router, and between two long tests without users.
     static let intervalsForRouter = 3
     private static let intervalsWithoutUsers = 30
@@ -60,19 +60,19 @@ struct TestSchedule {
 
     /// Nil if nothing is due. With `readsOnly`, a reading must first show that the engines have room.
     var next: (isLong: Bool, readsOnly: Bool)? {
-        let pause = now - test.results.resultAt
+        let gap = now - test.results.resultAt
         // A router passes on no DP rank, so its test would advance the round robin of the users.
         if route.isEntry, test.turn > 0, !isInDoubt, hasUsers { return nil }
         if isUrgent { return (false, false) }
         if allowsLong, test.long.lastAt == nil { return (true, false) }
-        if isInDoubt { return pause >= min(Self.shortPause, interval) ? (isLongDue, false) : nil }
-        if route.isEntry { return pause >= interval * Self.intervalsForRouter ? (false, false) : nil }
+        if isInDoubt { return gap >= min(Self.shortGap, interval) ? (isLongDue, false) : nil }
+        if route.isEntry { return gap >= interval * Self.intervalsForRouter ? (false, false) : nil }
 
         let isFull = test.fullAt != nil
-        guard pause >= (isFull ? RouteTest.nextWait : interval) else { return nil }
-        if isLongDue, test.long.isInBudget(pauseLimit: Self.longPauseLimit, at: now) { return (true, false) }
-        let isShortInBudget = test.short.isInBudget(pauseLimit: Self.shortPauseLimit, at: now)
-        if isShortInBudget, test.short.hasPaused(for: interval, at: now), isFull || !isLongDue { return (false, false) }
+        guard gap >= (isFull ? RouteTest.nextWait : interval) else { return nil }
+        if isLongDue, test.long.isInBudget(gapLimit: Self.longGapLimit, at: now) { return (true, false) }
+        let isShortInBudget = test.short.isInBudget(gapLimit: Self.shortGapLimit, at: now)
+        if isShortInBudget, test.short.hasWaited(for: interval, at: now), isFull || !isLongDue { return (false, false) }
         return (isLongDue, !test.hasOldSender)
     }
 
@@ -89,7 +89,7 @@ struct TestSchedule {
         var intervals = Self.intervalsWithoutUsers
         if test.long.time != nil, hasUsers || doUsersFail { intervals = doUsersFail ? 0 : 1 }
         let ownTime = (test.long.time ?? .zero) - (test.short.time ?? .zero)
-        let pause = max(interval * intervals, min(ownTime * Self.longPauseFactor, Self.longPauseLimit))
-        return test.long.hasPaused(for: pause, at: now)
+        let gap = max(interval * intervals, min(ownTime * Self.longGapFactor, Self.longGapLimit))
+        return test.long.hasWaited(for: gap, at: now)
     }
 }

@@ -61,7 +61,7 @@ extension RestartRule {
         let effect =
             switch self {
             case .served: "The group restarts, however often that happens"
-            case .again: "The group starts again without a limit, with a growing pause"
+            case .again: "The group starts again without a limit, with a growing backoff"
             case .retry: "The group starts again, because the failure may heal"
             case .otherNode: "Another node is tried"
             case .noOtherNode: "The group starts again by itself only on another node"

@@ -37,7 +37,7 @@ struct RouterArguments: Hashable, Sendable {
     let startupTimeout: Duration
     let requestTimeout: Duration
     let apiKey: String?
-    /// The number of attempts for a request, and the first pause. Each pause is half as long again as the last.
+    /// The number of attempts for a request, and the first backoff. Each backoff is half as long again as the last.
     let attempts: Int
     let backoff: Duration
     /// How long requests may run after SIGTERM.

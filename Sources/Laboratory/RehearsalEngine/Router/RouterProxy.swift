@@ -1,7 +1,7 @@
 // Forwards one request. Without disaggregation, one worker gets the request. With disaggregation, the router chooses a
 // room number, adds the prefill engine and the room to the body, and sends the same body to a prefill and a decode
 // engine. The client gets the answer of the decode engine. If a prefill engine refuses the request, the router tries
-// the next one, as long as the client has received nothing. If there is no worker, it tries again after a pause.
+// the next one, as long as the client has received nothing. If there is no worker, it tries again after a backoff.
 
 import Base
 import EventLoop
@@ -19,7 +19,7 @@ final class RouterProxy {
     private var calls: [(worker: RouterWorker, call: HTTPCall)] = []
     private var failedWorkers: Set<String> = []
     private var attempts = 0
-    private var pause: (length: Duration, timer: LoopTimer)?
+    private var backoff: (length: Duration, timer: LoopTimer)?
     private var stream: HTTPStream?
     /// The complete answer of the decode engine. It is kept until prefill has finished too.
     private var held: HTTPResponse?
@@ -44,8 +44,8 @@ final class RouterProxy {
         attempts += 1
         guard workers.count == kinds.count else {
             guard attempts >= router.arguments.attempts else {
-                let length = pause.map { $0.length * 1.5 } ?? router.arguments.backoff
-                return pause = (length, router.loop.after(length) { self.start() })
+                let length = backoff.map { $0.length * 1.5 } ?? router.arguments.backoff
+                return backoff = (length, router.loop.after(length) { self.start() })
             }
             return fail(.serviceUnavailable, "server_selection_failed", "No available workers")
         }
@@ -114,7 +114,7 @@ final class RouterProxy {
         let sent = stream.take() == nil ? response : nil
         if let sent { responder.respond(sent.forwarded) }
         cancelCalls()
-        pause.take()?.timer.cancel()
+        backoff.take()?.timer.cancel()
         router.take()?.requestEnded(with: sent?.status.isSuccess == false ? sent : nil)
     }
 

@@ -308,7 +308,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
     }
 
     @Test
-    func `if the fallback fails too, the wanted revision is tried again, with a growing pause`() throws {
+    func `if the fallback fails too, the wanted revision is tried again, with a growing backoff`() throws {
         var world = try serving("1P1D", nodes: 4, hasFallback: true)
         let loads = world.loads
         world.inject(.storageAway(for: .seconds(86_400)))
