@@ -21,8 +21,8 @@ final class InventoryCollection {
     private static let placeMaxAge = Duration.seconds(3600)
     /// For values that change slowly, and for the details of healthy dies.
     private static let adviceMaxAge = Duration.seconds(300)
-    /// How long optional questions may wait. If npu-smi needs a second per call, the required questions come first.
-    private static let adviceTimeout = Duration.seconds(15)
+    /// How long optional questions may wait. A node has 32 of them, and up to 18 required ones come first.
+    private static let adviceTimeout = Duration.seconds(30)
     /// How long hccn_tool's questions may wait. A slow tool must not make the examination of the node time out.
     private static let fabricTimeout = Duration.seconds(35)
 
