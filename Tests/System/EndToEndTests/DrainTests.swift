@@ -52,7 +52,8 @@ extension EndToEnd {
             try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()
                 let dry = try cluster.ask(cluster.nodes[0], ["drain", "node-3", "node-4", "--dry-run"])
-                #expect(dry.output.contains("\n1. decode-0 loads on node-5, node-6\n"), "\(dry.output)")
+                let firstStep = dry.output.split(separator: "\n").dropFirst().first
+                #expect(firstStep == "1. decode-0 loads on node-5, node-6", "\(dry.output)")
                 #expect(try cluster.status(cluster.nodes[0]).launches == before.launches)
                 let drain = try cluster.ask(cluster.nodes[0], ["drain", "node-3", "node-4"])
                 #expect(drain.code == 0 && drain.output.hasPrefix(dry.output), "\(drain.output)")
