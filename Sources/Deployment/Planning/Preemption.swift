@@ -23,20 +23,24 @@ struct Preemption {
                 continue
             }
             // One step would leave a better placement to the next plan, which may start from another one.
-            while let found = improve(placement, for: group, among: wanted) {
+            let before = placement
+            while let found = improve(before, for: group, below: penalty(of: wanted, in: placement)) {
                 placement = found
                 if search.canStart(group, in: placement) { break }
             }
         }
     }
 
-    /// The role looks for nodes that are not avoided, and then for better ones than it has. Any node is better than
-    /// none. Each result has a lower penalty.
-    private func improve(_ placement: Placement, for group: Int, among wanted: [Int]) -> Placement? {
-        let penalties = wanted.filter(placement.isPlaced).compactMap {
+    /// That of the worst node of the best group.
+    private func penalty(of groups: [Int], in placement: Placement) -> Int {
+        groups.filter(placement.isPlaced).compactMap {
             placement.holders[$0].compactMap { $0.flatMap { search.candidates[$0].avoidance } }.max()
-        }
-        let penalty = penalties.min() ?? .max
+        }.min() ?? .max
+    }
+
+    /// The role looks for nodes that are not avoided, and then for better ones than it has. Any node is better than
+    /// none.
+    private func improve(_ placement: Placement, for group: Int, below penalty: Int) -> Placement? {
         let isSuspicion = penalty < Candidate.unfitPenalty
         return [0, penalty].lazy.compactMap {
             place(group, in: placement, with: search.excluding(fromPenalty: $0), sparesLoads: isSuspicion)
@@ -57,10 +61,12 @@ struct Preemption {
             if count > 0 { freed.release(victims[count - 1]) }
             var placement = freed
             guard search.place(group, on: own, in: &placement) else { continue }
-            for victim in victims.prefix(count).reversed() {
-                self.search.place(victim, on: before.holders[victim], in: &placement)
+            let taken = placement.holders[group]
+            let lenders = victims.prefix(count).filter { before.holders[$0].contains(where: taken.contains) }
+            for other in victims.prefix(count) where !lenders.contains(other) {
+                placement.assign(before.holders[other], to: other)
             }
-
+            for lender in lenders.reversed() { self.search.place(lender, on: before.holders[lender], in: &placement) }
             return placement
         }
         return nil

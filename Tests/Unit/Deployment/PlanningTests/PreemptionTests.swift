@@ -69,7 +69,8 @@ import Testing
     }
 
     /// A group that runs keeps its node in the next holdings, whatever the plan says.
-    @Test func `the plan comes to rest while most nodes are suspects`() throws {
+    @Test func `while most nodes are suspects, the plan comes to rest, and moves only groups that lend a node`() throws
+    {
         let profile = try shape(prefill: (4, 1), decode: (1, 2))
         let deployment = Deployment(profile: profile, modelPath: "/w", engine: .sglang)
         let first = try plan(profile, nodes(7))
@@ -77,9 +78,14 @@ import Testing
             var random = SeededGenerator(seed: seed)
             let running = first.groups.filter { $0.role == .prefill && Bool.random(using: &random) }
             let candidates = nodes(7).map { node in
-                guard !running.contains(where: { $0.ranks[0].node == node.node }) else { return node }
-                var suspect = node.with(.avoided)
-                suspect.penalty = Int.random(in: 1...6, using: &random)
+                let penalty = Int.random(in: 1...6, using: &random)
+                var suspect = node
+                if !running.contains(where: { $0.ranks[0].node == node.node }) {
+                    suspect = node.with(.avoided)
+                    suspect.penalty = penalty
+                } else if Bool.random(using: &random) {
+                    suspect.penaltyWhenFree = penalty
+                }
                 return suspect
             }
             var plans = [first]
@@ -93,6 +99,11 @@ import Testing
                 plans.append(Scheduler.schedule(deployment, on: candidates, keeping: holdings))
             }
             #expect(plans[6].groups.map(\.ranks) == plans[7].groups.map(\.ranks), "seed \(seed)")
+            for plan in plans {
+                let taken = plan.group(GroupName("decode-0"))?.ranks ?? []
+                let moved = running.filter { plan.group($0.name)?.ranks != $0.ranks }
+                #expect(moved.allSatisfy { taken.contains($0.ranks[0]) }, "seed \(seed)")
+            }
         }
     }
 
