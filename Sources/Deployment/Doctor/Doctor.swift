@@ -39,7 +39,7 @@ struct Checker {
         answered = cluster.answered
     }
 
-    /// Each check returns a summary. The summary is reported only if the check has no finding.
+    /// Each check returns a summary. The summary is reported unless the check has found more than an `info`.
     mutating func run(_ check: Check) {
         self.check = check
         let summary =
@@ -62,7 +62,7 @@ struct Checker {
             case .hostName: checkHostName()
             }
         if answered.isEmpty, check != .answers { report(.unknown, nil, "no node answered") }
-        if doctorReport.findings.last?.check != check { report(.ok, nil, summary) }
+        if doctorReport.worst(of: check) <= .info { report(.ok, nil, summary) }
     }
 
     /// Runs only the checks without which no command can be made.

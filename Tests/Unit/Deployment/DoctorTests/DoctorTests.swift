@@ -250,7 +250,7 @@ struct NodeFault: Sendable, CustomTestStringConvertible {
                     && $0.evidence.contains(fault.evidence)
                     && $0.dies.map(\.value) == fault.dies
             }, "\(found)")
-        #expect(!found.contains { $0.severity == .ok })
+        #expect(found.contains { $0.severity == .ok } == (fault.severity == .info), "only a remark keeps the summary")
         // The healthy nodes are not reported.
         #expect(
             !doctorReport.findings.contains { finding in
