@@ -37,6 +37,8 @@ SLOW_SECONDS = 4
 WIDTH = 96
 # After a clock was set, the leader needs a round of probes until it knows the offsets again.
 CLOCK_ROUND_SECONDS = 80
+# How much longer a run may take until each invariant has checked a case.
+EXTRA_MINUTES = 30
 
 
 def nodes_of(target):
@@ -229,18 +231,28 @@ class Test(Watch):
             self.stopped.set()
             observer.join()
 
+    def unchecked(self):
+        """A run with chosen faults cannot meet every invariant."""
+        is_whole = not (self.options.only or self.options.without or self.options.rounds)
+        return self.history.unchecked() if is_whole else []
+
+    def must_go_on(self):
+        minutes = self.options.minutes + (EXTRA_MINUTES if self.unchecked() else 0)
+        return time.monotonic() < self.begun + minutes * 60
+
     def rounds(self):
-        end = self.begun + self.options.minutes * 60
         if not self.plan()["spares"]:
             self.kinds = [fault for fault in self.kinds if fault.target != "spare"]
         if not self.kinds:
             raise LabError("no fault is left to draw from; look at --only, --without and --nodes")
         deck, number, problem = [], 0, None
-        while time.monotonic() < end and number != self.options.rounds and not problem:
+        while self.must_go_on() and number != self.options.rounds and not problem:
             # Every kind of fault occurs once before any kind is repeated.
             deck = deck or self.random.sample(self.kinds, len(self.kinds))
             number += 1
             problem = self.round(number, deck.pop())
+        if self.unchecked() and not problem:
+            problem = f"no case was checked for: {', '.join(self.unchecked())}"
         return [*filter(None, [problem]), *self.history.violations()]
 
 

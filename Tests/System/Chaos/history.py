@@ -122,6 +122,10 @@ class History:
             found = list(invariant(self))
             yield sentence(invariant), len(found), [text for text in found if text]
 
+    def unchecked(self):
+        """The sentences that have looked at no case."""
+        return [name for name, looked_at, _ in self.checks() if not looked_at]
+
     def violations(self):
         """Every sentence that does not hold, with what breaks it."""
         return [f"{name}: {text}" for name, _, broken in self.checks() for text in broken]
