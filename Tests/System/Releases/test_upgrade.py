@@ -195,6 +195,7 @@ class Mixed(OldCluster):
         with self.unnoticed():
             # Each group has a rank of each version. Rank 0 of prefill is new, and that of decode is old.
             self.upgrade(NEW, [new, self.nodes[3]])
+        self.assertIn("Let `glm-agent upgrade` finish", str(self.status(new)["notes"]))
         self.assert_an_old_leader_is_not_said_to_pause(new, old)
         for leader in old, new:
             self.lead(leader)

@@ -2,6 +2,7 @@
 
 import Base
 import HTTP
+import Node
 import Testing
 import YAML
 
@@ -52,6 +53,15 @@ import YAML
         let log = DiagnosticLog()
         let webhooks = Webhook.list(YAMLReader(try YAMLNode(parsing: text, file: "f"), log: log))
         return (webhooks, log.diagnostics.map(\.description).joined())
+    }
+
+    @Test func `a message in an outage begins with the three lines of the status`() throws {
+        var message = WebhookMessage(cluster: "c", sender: NodeID("a"), events: [])
+        message.briefing = try Briefing(json: [
+            "cause": "A.", "repair": "B.", "advice": "C.", "groups": [], "nodes": [],
+        ])
+        #expect(message.text == "A.\nB.\nC.\nglm-agent: cluster c")
+        #expect(message.json["briefing"]?["advice"] == "C.")
     }
 
     /// The expected signatures come from the module `hmac` of Python.
