@@ -128,7 +128,7 @@ final class PeerLink {
             ))
     }
 
-    /// Schedules the next dial. The backoff counts from the start of the last dial. After a dial that timed out, the next
+    /// Schedules the next dial. The backoff counts from the last dial's start. After a dial that timed out, the next
     /// one starts at once, so that a healed network is noticed soon.
     private func dialLater() {
         let backoff = local.configuration.redial.delay(attempt: min(failuresInARow, 16), using: &generator)

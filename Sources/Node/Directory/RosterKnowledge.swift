@@ -98,7 +98,7 @@ extension Directory {
     }
 
     /// The leader may have got another address or key during the absence of this node. So a node without a leader tries
-    /// those of a newer roster for one turn. In the cooldown after it, the true nodes connect if that roster was forged.
+    /// those of a newer roster for one turn. In its cooldown, the true nodes connect if that roster was forged.
     /// - Returns: the addresses and keys that count now.
     private mutating func advanceTrial(of update: RosterUpdate?) -> RosterUpdate? {
         if let trial = nodes.roster.trial, trial.until + Turn.cooldown <= now {
