@@ -184,25 +184,40 @@ let rehearsalEngine = module(
 
 // The command line.
 let commandLine = join(
+    module("Shell", in: "CommandLine", ["Base", "YAML", "EventLoop"], tests: ["CommandSupport"]),
+    module(
+        "ScriptImport", in: "CommandLine", ["Base", "YAML", "EventLoop", "Profiles", "Planning", "Shell"],
+        tests: ["CommandSupport"], embedsFiles: true),
+    module(
+        "Fleet", in: "CommandLine",
+        [
+            "Base", "YAML", "EventLoop", "Ascend", "Profiles", "Planning", "Doctor", "Supervision", "Membership",
+            "ClusterState", "Node", "Host", "AgentRuntime", "Shell",
+        ], tests: ["CommandSupport"], embedsFiles: true),
     module(
         "AgentCLI", in: "CommandLine",
         [
             "Base", "YAML", "EventLoop", "HTTP", "ControlAPI", "AgentRuntime", "Host", "Engines",
             "RehearsalEngine", "Profiles", "Planning", "ClusterState", "Supervision", "Node",
-            "CSystem", "Ascend", "Doctor", "Diagnosis", "COpenSSL", "Membership",
-        ], tests: ["PretendNode", "GoldenFiles"],
-        embedsFiles: true),
+            "CSystem", "Ascend", "Doctor", "Diagnosis", "COpenSSL", "Membership", "Shell", "ScriptImport", "Fleet",
+        ], tests: ["PretendNode", "GoldenFiles", "CommandSupport"]),
     [
+        .testTarget(
+            name: "CommandSupport",
+            dependencies: [
+                "Base", "EventLoop", "Ascend", "Diagnosis", "Doctor", "Supervision", "Membership", "ClusterState",
+                "Node", "Shell",
+            ], path: "Tests/Support/CommandSupport", swiftSettings: oneBatch),
         .executableTarget(
-            name: "glm-agent", dependencies: ["AgentCLI"],
-            path: path("glm-agent", in: "CommandLine"), swiftSettings: strict)
+            name: "glm-agent", dependencies: ["Shell", "AgentCLI"],
+            path: path("glm-agent", in: "CommandLine"), swiftSettings: strict),
     ])
 
 let fuzzed: [Target.Dependency] = [
     "Base", "CBOR", "YAML", "Ascend", "Diagnosis", "Profiles", "Planning", "Doctor", "Supervision",
     "Consensus", "ClusterState", "WireProtocol", "Node", "EventLoop", "HTTP", "Transport",
     "Storage", "StateStore", "Host", "Engines", "ControlAPI", "AgentRuntime", "Simulation",
-    "AgentCLI",
+    "Shell", "Fleet", "AgentCLI",
 ]
 
 // Tests of the program and of the repository, and the programs that tests need.

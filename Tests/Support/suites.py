@@ -23,7 +23,7 @@ from concurrent.futures import ThreadPoolExecutor
 # processes.
 COMPUTING = re.compile(
     "(Base|CBOR|YAML|Ascend|Diagnosis|Profiles|Planning|Doctor|Supervision|Membership|Consensus|ClusterState"
-    "|WireProtocol|Node|Simulation|Tidy|Fuzz)Tests")
+    "|WireProtocol|Node|Simulation|Shell|Fleet|Tidy|Fuzz)Tests")
 # These suites use fixed ports, or the first free addresses as `glm-agent rehearse` does.
 FIXED_PORTS = re.compile("(AgentCLI|AgentRuntime)Tests|.*Rehears.*")
 # How many suites of each kind run at once. All other suites mostly wait, and have addresses of their own.

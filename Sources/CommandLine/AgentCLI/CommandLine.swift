@@ -1,6 +1,8 @@
 // The entry point of the command line.
 
 import Base
+import Fleet
+public import Shell
 
 /// Runs the command that the arguments name.
 /// - Parameter arguments: the arguments after the program's name.

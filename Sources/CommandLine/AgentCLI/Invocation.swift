@@ -4,7 +4,9 @@ import ClusterState
 import Base
 import ControlAPI
 import EventLoop
+import Fleet
 import Host
+import Shell
 import YAML
 
 /// The yes to a plan.

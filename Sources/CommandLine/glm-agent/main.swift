@@ -2,5 +2,6 @@
 
 import AgentCLI
 import Glibc
+import Shell
 
 exit(runCommandLine(Array(CommandLine.arguments.dropFirst())).rawValue)

@@ -6,6 +6,8 @@ import Base
 import Planning
 
 @testable import AgentCLI
+@testable import Fleet
+@testable import Shell
 
 private let described = "640 1700000000 \(sha256("")) 636c75737465723a2061"
 private let configuration = """

@@ -23,7 +23,10 @@ import Testing
     }
 
     @Test func `only test targets import with testable`() {
-        let folders = ["Tests/Unit/", "Tests/System/EndToEndTests/", "Tests/System/Fuzz", "Tests/Support/Worlds/"]
+        let folders = [
+            "Tests/Unit/", "Tests/System/EndToEndTests/", "Tests/System/Fuzz", "Tests/Support/Worlds/",
+            "Tests/Support/CommandSupport/",
+        ]
         for file in SourceTree.swiftFiles where !folders.contains(where: file.path.hasPrefix) {
             #expect(!file.lines.contains { $0.hasPrefix("@testable") }, "\(file) breaks `swift build -c release`")
         }
@@ -56,10 +59,14 @@ import Testing
         }
     }
 
-    @Test func `the state store imports nothing that could decide`() {
-        for file in SourceTree.swiftFiles(ofTargets: ["StateStore"]) {
-            for name in file.imports where !["Base", "CBOR"].contains(name) {
-                Issue.record("\(file) imports \(name): a replica only stores rows, so use only Base and CBOR")
+    @Test(arguments: ["StateStore", "Shell", "ScriptImport", "Fleet"])
+    func `a target imports only what its row in the map allows`(target: String) throws {
+        let rows = SourceTree.text(of: "Sources/README.md").split(separator: "\n")
+        let row = try #require(rows.first { $0.hasPrefix("| `\(target)` |") }, "Sources/README.md has no such row")
+        let allowed = row.split(separator: "|")[1]
+        for file in SourceTree.swiftFiles(ofTargets: [target]) {
+            for name in file.imports where !allowed.contains("`\(name)`") {
+                Issue.record("\(file) imports \(name). Sources/README.md allows only\(allowed)")
             }
         }
     }

@@ -2,6 +2,7 @@
 // `--name VALUE`, `--name=VALUE`, options and positionals in any order, and `--` ends the options. Shortened option
 // names are not allowed, as scripts with them break when an option is added.
 
+import Shell
 import YAML
 
 extension CommandFailure {

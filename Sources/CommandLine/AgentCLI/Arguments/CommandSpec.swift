@@ -1,6 +1,8 @@
 // The description of a command as data. The parser, the help, the manual page and the shell completions all use it, so
 // they always agree.
 
+import Shell
+
 /// An option: `--name VALUE`, or only `--name` if it takes no value.
 struct OptionSpec: Hashable, Sendable {
     /// The name without dashes.

@@ -1,5 +1,7 @@
 // The help texts for a terminal with 80 columns.
 
+import Shell
+
 extension ArgumentParser {
     /// The output of `glm-agent help`. The first two groups have the commands of a normal week.
     func overview(ofAll showsAll: Bool) -> String {

@@ -1,6 +1,8 @@
 // The manual page in man(7) macros: `glm-agent man | man -l -`.
 
 import AgentRuntime
+import Fleet
+import Shell
 
 extension ArgumentParser {
     /// The page `glm-agent(8)`.

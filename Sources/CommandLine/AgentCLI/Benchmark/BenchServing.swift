@@ -6,6 +6,7 @@ import EventLoop
 import Glibc
 import Host
 import Profiles
+import Shell
 
 /// One run of the published benchmark.
 struct BenchServing {

@@ -1,6 +1,7 @@
 // The measured values in the result file of sglang.bench_serving.
 
 import Base
+import Shell
 
 /// Mean, median and 99th percentile in milliseconds.
 struct LatencySummary: Codable, Hashable {

@@ -3,6 +3,7 @@
 
 import Base
 import Profiles
+import Shell
 
 /// The outcome of a benchmark.
 enum BenchmarkOutcome: Hashable, Sendable {

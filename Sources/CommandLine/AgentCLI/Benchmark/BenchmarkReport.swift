@@ -3,6 +3,7 @@
 import Base
 import Planning
 import Profiles
+import Shell
 
 /// The result of `glm-agent bench`.
 struct BenchmarkReport {

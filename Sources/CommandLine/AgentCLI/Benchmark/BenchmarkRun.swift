@@ -7,6 +7,7 @@ import EventLoop
 import Host
 import Planning
 import Profiles
+import Shell
 
 /// A run against a target.
 struct BenchmarkRun {

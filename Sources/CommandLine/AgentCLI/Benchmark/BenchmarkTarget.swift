@@ -5,6 +5,7 @@ import ControlAPI
 import Node
 import Planning
 import Profiles
+import Shell
 
 /// A service and the profile by which it is judged.
 struct BenchmarkTarget {

@@ -4,6 +4,7 @@ import Base
 import EventLoop
 import Planning
 import Profiles
+import Shell
 import YAML
 
 extension CommandSpec {

@@ -8,6 +8,7 @@ import EventLoop
 import Node
 import Planning
 import Profiles
+import Shell
 
 /// Collects the sections of a bundle.
 struct Bundle {

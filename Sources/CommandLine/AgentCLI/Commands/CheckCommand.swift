@@ -5,10 +5,12 @@ import Base
 import ClusterState
 import Engines
 import EventLoop
+import Fleet
 import Host
 import Node
 import Planning
 import Profiles
+import Shell
 import YAML
 
 func checkConfiguration(_ invocation: Invocation) throws -> ExitCode {

@@ -5,6 +5,7 @@ import Base
 import ControlAPI
 import Glibc
 import Node
+import Shell
 
 extension Invocation {
     /// The agent's answer. With --confirmed, a majority must confirm that it is current.

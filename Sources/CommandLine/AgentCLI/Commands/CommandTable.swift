@@ -1,5 +1,8 @@
 // All commands of the program, in the order of the help.
 
+import Fleet
+import Shell
+
 extension ArgumentParser {
     /// The command line of glm-agent.
     static let glmAgent = ArgumentParser(

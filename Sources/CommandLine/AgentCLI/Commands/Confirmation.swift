@@ -1,6 +1,8 @@
 // Asks for confirmation before a command that users notice.
 
+import Fleet
 import Glibc
+import Shell
 
 extension Invocation {
     /// Asks the person at the terminal for confirmation. --yes skips the question. Without a terminal, the command
@@ -39,4 +41,21 @@ extension Invocation {
 /// Reads a line from standard input; nil if it is not a terminal.
 private var typedLine: (() -> String?)? {
     isatty(STDIN_FILENO) == 1 ? { readLine() } : nil
+}
+
+extension OptionSpec {
+    static let stepBack = OptionSpec(
+        "step-back", "allow a setting, key or node that was replaced, or a change that has failed")
+}
+
+extension Invocation {
+    /// Neither --yes nor a typed yes agrees to a step back.
+    func requireConsent(to steps: [StepBack]) throws {
+        guard !steps.isEmpty, !arguments.has(.stepBack) else { return }
+        let details = isJSON ? ": " + steps.map(\.text).joined(separator: "; ") : ""
+        throw CommandFailure(
+            "nothing was done, because this is a step back\(details)",
+            whatToDo: "Check that the file and its key are the newest ones. If you mean it, add --step-back.",
+            request: .refused)
+    }
 }

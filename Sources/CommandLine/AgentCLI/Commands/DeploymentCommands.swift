@@ -1,9 +1,11 @@
 // `glm-agent deployment` prints the wanted deployment as a file, or lists its revisions.
 
+import Fleet
 import Profiles
 import Base
 import ControlAPI
 import Planning
+import Shell
 import YAML
 
 func showDeployment(_ invocation: Invocation) throws -> ExitCode {
@@ -58,18 +60,6 @@ extension RevisionsAnswer.File {
         let kinds = [(added, "is added"), (changed, "changes"), (removed, "is removed")]
         let all = kinds.flatMap { names, verb in names.map { "\($0) \(verb)" } }
         return (all.isEmpty ? ["the file is in force"] : all) + (hasFailed ? [failedText] : [])
-    }
-}
-
-extension YAMLNode {
-    /// The same document in JSON, which `apply` accepts too.
-    var asJSON: JSONValue {
-        switch content {
-        case .map(let members): .object(members.map { .init($0.name, $0.value.asJSON) })
-        case .list(let elements): .array(elements.map(\.asJSON))
-        case .scalar(let scalar):
-            (scalar.isPlain ? try? JSONValue(parsing: scalar.text) : nil) ?? .string(scalar.text)
-        }
     }
 }
 

@@ -7,9 +7,11 @@ import Base
 import ControlAPI
 import Doctor
 import EventLoop
+import Fleet
 import Glibc
 import Host
 import Planning
+import Shell
 import YAML
 
 func examine(_ invocation: Invocation) throws -> ExitCode {
@@ -50,9 +52,8 @@ private func examineFile(_ path: String, _ invocation: Invocation) throws -> Doc
         return try examineCluster(invocation)
     }
     let file = ClusterFile(shared: try SharedConfiguration(local: text), whole: whole)
-    let doctor = FleetDoctor(file: file, nodes: found.nodes, silent: found.failures, invocation: invocation)
     let hasPreflight = invocation.arguments.has(.preflight) || file.deployment.policy.hasPreflight
-    let examined = try doctor.examine(hasPreflight: hasPreflight)
+    let examined = try invocation.examine(found.nodes, of: file, silent: found.failures, hasPreflight: hasPreflight)
     if examined.scripts != nil {
         invocation.console.complain(
             "note: another service runs, so checks 1 and 4 name its dies and ports. "

@@ -2,6 +2,7 @@
 
 import ControlAPI
 import Node
+import Shell
 
 func cordonNode(_ invocation: Invocation) throws -> ExitCode {
     try invocation.give("/v1/cordon", OrderBody(node: invocation.subject))

@@ -6,6 +6,7 @@ import ClusterState
 import ControlAPI
 import Glibc
 import Node
+import Shell
 import YAML
 
 extension CommandSpec {

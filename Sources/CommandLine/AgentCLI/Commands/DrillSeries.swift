@@ -6,6 +6,7 @@ import ClusterState
 import ControlAPI
 import Node
 import Profiles
+import Shell
 
 /// The drills for a cluster, in the order of their cost.
 struct DrillSeries {

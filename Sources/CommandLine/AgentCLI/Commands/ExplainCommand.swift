@@ -5,6 +5,7 @@ import ControlAPI
 import Diagnosis
 import EventLoop
 import Node
+import Shell
 
 func explainError(_ invocation: Invocation) throws -> ExitCode {
     let words = invocation.arguments.positionals

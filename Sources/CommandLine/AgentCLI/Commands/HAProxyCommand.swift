@@ -5,6 +5,7 @@ import Base
 import Node
 import Planning
 import Profiles
+import Shell
 
 func printHAProxy(_ invocation: Invocation) throws -> ExitCode {
     let profile = try invocation.control.deployment().profile

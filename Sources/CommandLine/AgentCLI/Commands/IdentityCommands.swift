@@ -2,6 +2,7 @@
 
 import Base
 import ControlAPI
+import Shell
 import YAML
 
 private func makeJoinToken(_ invocation: Invocation) throws -> ExitCode {

@@ -4,10 +4,8 @@ import AgentRuntime
 import Base
 import ControlAPI
 import Node
+import Shell
 import YAML
-
-/// The version of this program. Before its release it ends in `.dev0`, as Python's wheels require.
-public let programVersion = "2.2.0.dev0"
 
 func showVersion(_ invocation: Invocation) throws -> ExitCode {
     struct Report: Encodable { let program, version: String }

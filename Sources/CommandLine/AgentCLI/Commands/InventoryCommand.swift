@@ -6,6 +6,7 @@ import Base
 import EventLoop
 import Host
 import Node
+import Shell
 
 func showInventory(_ invocation: Invocation) throws -> ExitCode {
     if let node = invocation.arguments.positional(0) { return try showReported(node, invocation) }

@@ -5,6 +5,7 @@ import ControlAPI
 import Engines
 import Glibc
 import HTTP
+import Shell
 import YAML
 
 extension OptionSpec {

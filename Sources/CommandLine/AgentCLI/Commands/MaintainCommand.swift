@@ -1,6 +1,7 @@
 // `glm-agent maintain`: shows the plan, asks, and runs a command on one emptied node after the other.
 
 import ControlAPI
+import Fleet
 import Profiles
 import Planning
 import Ascend
@@ -8,6 +9,7 @@ import Base
 import ClusterState
 import AgentRuntime
 import Node
+import Shell
 import YAML
 
 func maintainNodes(_ invocation: Invocation) throws -> ExitCode {

@@ -2,6 +2,7 @@
 
 import Base
 import ControlAPI
+import Shell
 
 extension OptionSpec {
     static let withSecrets = OptionSpec(

@@ -1,5 +1,7 @@
 // The options of the commands.
 
+import Fleet
+
 extension OptionSpec {
     static let socket = OptionSpec(
         "socket", value: "PATH", completion: .file,
@@ -86,10 +88,7 @@ extension PositionalSpec {
 let socketVariable = "GLM_AGENT_SOCKET"
 /// The environment variable with the token for a URL. There is no option, because every user can read arguments.
 let tokenVariable = "GLM_AGENT_TOKEN"
-/// The environment variables that stand for --config and --ssh.
+/// The environment variable that stands for --config.
 let configurationVariable = "GLM_AGENT_CONFIG"
-let sshVariable = "GLM_AGENT_SSH"
 /// The default path of the control socket.
 let defaultControlSocket = "/run/glm-agent/agent.sock"
-/// The default path of the configuration file.
-let defaultConfiguration = "/etc/glm-agent/agent.yaml"

@@ -1,6 +1,7 @@
 // `glm-agent pause` and `resume`.
 
 import ControlAPI
+import Shell
 import YAML
 
 private func pauseRepairs(_ invocation: Invocation) throws -> ExitCode {

@@ -2,9 +2,12 @@
 
 import Base
 import EventLoop
+import Fleet
 import Glibc
 import Planning
 import Profiles
+import ScriptImport
+import Shell
 import YAML
 
 // MARK: - The published table
@@ -42,27 +45,6 @@ private struct ProfileRow: Encodable {
     let category, deployMode, dataset, tpot, quantization, sglang, date: String?
     /// Whether the profile is on the newest page.
     let current: Bool
-}
-
-extension Profile {
-    /// The smallest number of nodes for this profile.
-    var nodesNeeded: Int {
-        let atMost = roles.map { $0.groups * $0.nodes }.reduce(0, +)
-        return (1...atMost).first { count in
-            (try? plan(at: (1...count).map { "127.0.0.\($0)" })) != nil
-        } ?? atMost
-    }
-
-    /// A first plan for nodes with these addresses.
-    func plan(at addresses: [String]) throws -> Plan {
-        try planOrFail(on: addresses.map { Candidate(node: NodeID($0), address: $0) })
-    }
-
-    func planOrFail(on nodes: [Candidate]) throws -> Plan {
-        do { return try plan(on: nodes) } catch {
-            throw CommandFailure("\(name) cannot be placed: \(error)")
-        }
-    }
 }
 
 func showProfile(_ invocation: Invocation) throws -> ExitCode {
@@ -137,16 +119,10 @@ private func profileText(_ path: String) throws -> String {
     return try fileText(path, advice: "Name the file of a profile, or begin one: \(begin).")
 }
 
-/// The text of a file of at most 1 MiB. The error has the advice if there is no such file.
-func fileText(_ path: String, advice: String) throws -> String {
-    do throws(UVError) {
-        return try Files.text(path, limitBytes: 1 << 20)
-    } catch {
-        if error.code == -ENOENT {
-            throw CommandFailure("there is no file \(path)", whatToDo: advice, exitCode: .usage)
-        }
-        throw CommandFailure(
-            "\(path) cannot be read: \(error.message)",
-            whatToDo: "It must be a file that you may read, of at most 1 MiB.", exitCode: .usage)
+func importProfile(_ invocation: Invocation) throws -> ExitCode {
+    let arguments = invocation.arguments
+    try printProfile(of: arguments.positionals, named: arguments[.profileName], on: invocation.console) {
+        try invocation.number(.deploymentNumber, in: $0)
     }
+    return .success
 }

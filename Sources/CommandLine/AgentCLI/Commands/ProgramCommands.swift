@@ -8,6 +8,7 @@ import Glibc
 import Host
 import Profiles
 import RehearsalEngine
+import Shell
 
 func runShim(_ invocation: Invocation) -> ExitCode {
     exit(ShimProgram.run(arguments: invocation.arguments.positionals))

@@ -7,6 +7,7 @@ import Consensus
 import EventLoop
 import Host
 import Planning
+import Shell
 import YAML
 
 func recoverState(_ invocation: Invocation) throws -> ExitCode {

@@ -3,10 +3,12 @@
 import AgentRuntime
 import Base
 import EventLoop
+import Fleet
 import Glibc
 import Host
 import Node
 import Profiles
+import Shell
 import YAML
 
 func runRehearsal(_ invocation: Invocation) throws -> ExitCode {

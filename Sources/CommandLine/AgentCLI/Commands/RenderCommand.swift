@@ -4,9 +4,11 @@ import ClusterState
 import AgentRuntime
 import Base
 import EventLoop
+import Fleet
 import Glibc
 import Planning
 import Profiles
+import Shell
 import YAML
 
 func renderProfile(_ invocation: Invocation) throws -> ExitCode {

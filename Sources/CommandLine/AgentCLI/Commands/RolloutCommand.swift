@@ -2,6 +2,7 @@
 // first changes the nodes. `glm-agent scale` changes only the numbers of groups.
 
 import ClusterState
+import Fleet
 import Host
 import AgentRuntime
 import Base
@@ -12,6 +13,7 @@ import EventLoop
 import Node
 import Planning
 import Profiles
+import Shell
 import YAML
 
 func scaleGroups(_ invocation: Invocation) throws -> ExitCode {

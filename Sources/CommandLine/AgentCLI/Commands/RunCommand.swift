@@ -7,6 +7,7 @@ import Engines
 import EventLoop
 import Glibc
 import Host
+import Shell
 import YAML
 
 func runAgent(_ invocation: Invocation) throws -> ExitCode {

@@ -2,6 +2,7 @@
 
 import ControlAPI
 import Node
+import Shell
 
 extension CommandSpec {
     static let stop = CommandSpec(

@@ -4,6 +4,8 @@ import Base
 import ClusterState
 import ControlAPI
 import Engines
+import Fleet
+import Shell
 
 func showEvents(_ invocation: Invocation) throws -> ExitCode {
     if invocation.arguments.has(.restarts) { return try showRestarts(invocation) }

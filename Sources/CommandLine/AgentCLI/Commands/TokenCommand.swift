@@ -3,6 +3,7 @@
 import Ascend
 import Base
 import ControlAPI
+import Shell
 
 extension CommandSpec {
     static let token = CommandSpec(

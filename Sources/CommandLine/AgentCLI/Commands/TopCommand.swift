@@ -2,6 +2,7 @@
 
 import Base
 import Node
+import Shell
 
 extension CommandSpec {
     static let top = CommandSpec(

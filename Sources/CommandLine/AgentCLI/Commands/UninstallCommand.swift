@@ -4,7 +4,9 @@ import ClusterState
 import AgentRuntime
 import Base
 import ControlAPI
+import Fleet
 import Node
+import Shell
 import YAML
 
 private func removeFromNodes(_ invocation: Invocation) throws -> ExitCode {
@@ -90,33 +92,6 @@ private func checkMembers(_ nodes: [RemoteNode], of entries: [NodeEntry], _ invo
         throw CommandFailure("the cluster also has \(names), which the file does not list", whatToDo: advice)
     }
     return cluster.status.leader != nil
-}
-
-extension RemoteNode {
-    func startUninstall() throws -> ShellJob {
-        try start(["uninstall", stateDirectory] + ownFiles)
-    }
-
-    fileprivate var stateDirectory: String {
-        configurationText?.stateDirectory ?? ConfigurationText.standardStateDirectory
-    }
-
-    /// The files that the configuration of this node names, and the key of the node.
-    fileprivate var ownFiles: [String] {
-        guard let text = configurationText else { return [] }
-        let own = (try? text.nodes())?.first { $0.address == address && $0.name.isSafeName }?.name ?? name
-        let ofSecret = text.namedPaths["secret_file"].map {
-            "/" + $0.split(separator: "/").dropLast().joined(separator: "/")
-        }
-        let keys = [ofSecret, stateDirectory].compactMap {
-            $0.flatMap { NodePath("\($0)/\(own).key")?.text }
-        }
-        // A file elsewhere may be on storage that other nodes use.
-        let named = text.namedPaths.values.sorted().filter {
-            $0.hasPrefix(AgentConfiguration.directory + "/")
-        }
-        return [defaultConfiguration, ApplyRecord.path] + named + keys
-    }
 }
 
 extension CommandSpec {

@@ -6,6 +6,7 @@ import Ascend
 import Base
 import EventLoop
 import Host
+import Shell
 import YAML
 
 extension CommandSpec {

@@ -3,10 +3,12 @@
 import AgentRuntime
 import Base
 import EventLoop
+import Fleet
+import Shell
 import YAML
 
 func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
-    var programs = ProgramFiles(invocation, archives: invocation.arguments.positionals)
+    var programs = invocation.programFiles(in: invocation.arguments.positionals)
     let nodes = try RemoteNode.connect(invocation.nodeEntries(), with: invocation.access.ssh, settles: true)
     try nodes.requireNoLock()
     try invocation.checkIdentity(of: nodes)
@@ -34,7 +36,7 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
         return try programs.files(for: node)
     }
     let changes = try facts.map { try NodeChange($0, wanted: $0.program) }.filter { !$0.isEmpty }
-    let update = try FleetUpdate(invocation, changes, on: nodes, limit: invocation.waitLimit(or: .seconds(120)))
+    let update = try invocation.update(changes, on: nodes, limit: invocation.waitLimit(or: .seconds(120)))
     guard !changes.isEmpty else {
         invocation.console.out("nothing to change on \(counted(nodes.count, "node"))")
         return .success

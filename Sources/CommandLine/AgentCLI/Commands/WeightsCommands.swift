@@ -2,8 +2,10 @@
 
 import Ascend
 import Base
+import Fleet
 import Host
 import Planning
+import Shell
 import YAML
 
 func listWeights(_ invocation: Invocation) throws -> ExitCode {
@@ -46,9 +48,14 @@ func copyWeights(_ invocation: Invocation) throws -> ExitCode {
         return named[0]
     }
     invocation.console.out("the weights are in \(directory.printable)")
-    let copy = WeightsCopy(invocation: invocation, source: source, directory: directory)
-    let code = try copy.run(to: nodes.filter { $0.name != name })
-    return code == .success && !failures.isEmpty ? .notReady : code
+    let isPreview = invocation.arguments.has(.preview)
+    let copy = WeightsCopy(
+        of: directory, from: source, comparesAllBytes: invocation.arguments.has(.checksum), invocation.console)
+    let hasCopied = try copy.run(to: nodes.filter { $0.name != name }, invocation.lock) { replaced in
+        try !isPreview && (replaced == 0 || invocation.confirms("this replaces \(counted(replaced, "file"))"))
+    }
+    guard hasCopied || isPreview else { return .failure }
+    return failures.isEmpty ? .success : .notReady
 }
 
 extension Invocation {

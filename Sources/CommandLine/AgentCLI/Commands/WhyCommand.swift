@@ -1,5 +1,6 @@
 // `glm-agent why`: explains the state of a group, or writes everything about it into a file for a bug report.
 
+import Shell
 import Supervision
 import Base
 import ClusterState

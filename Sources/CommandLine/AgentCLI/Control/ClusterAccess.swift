@@ -3,8 +3,10 @@
 import AgentRuntime
 import Base
 import EventLoop
+import Fleet
 import Glibc
 import Host
+import Shell
 import YAML
 
 /// The way to the agents. It lasts as long as the command, because a relay keeps its connection.
@@ -106,23 +108,4 @@ final class ClusterAccess {
                 : RemoteNode.loginAdvice,
             exitCode: .noAgent, request: .unanswered)
     }
-}
-
-/// A node as a file or an option names it.
-struct NodeEntry: Hashable {
-    let name: String
-    /// The address in the cluster, if it is known.
-    let address: String?
-    /// What ssh is given, if the operator has said so.
-    var login: String?
-
-    /// Every host has all loopback addresses, so only the file of a node tells which of these is its own.
-    var isThisHost: Bool {
-        guard let address, HostFacts.current().owns(address) else { return false }
-        return !address.hasPrefix("127.")
-            || (try? ConfigurationText(file: defaultConfiguration).value("node")?.scalarText) == name
-    }
-
-    /// The name comes first, because the user's own ssh knows its settings and its host key by that.
-    var destinations: [String] { login.map { [$0] } ?? [name, address ?? name].uniqued }
 }

@@ -3,6 +3,7 @@
 
 import Base
 import Glibc
+import Shell
 
 extension ControlClient {
     /// Follows a stream until it ends normally.

@@ -3,6 +3,7 @@
 
 import ClusterState
 import Engines
+import Fleet
 import Profiles
 import Planning
 import Node
@@ -12,6 +13,7 @@ import ControlAPI
 import EventLoop
 import Glibc
 import HTTP
+import Shell
 
 /// A path of the control API with its query. Parameters without a value are left out.
 func controlPath(_ path: String, _ query: KeyValuePairs<String, String?>) -> String {

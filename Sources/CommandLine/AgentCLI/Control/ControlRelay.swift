@@ -5,7 +5,9 @@
 import Engines
 import Base
 import EventLoop
+import Fleet
 import Glibc
+import Shell
 import YAML
 
 /// One request of the control API.

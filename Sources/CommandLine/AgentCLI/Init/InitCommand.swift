@@ -3,8 +3,10 @@
 import AgentRuntime
 import Base
 import EventLoop
+import Fleet
 import Planning
 import Profiles
+import Shell
 import YAML
 
 private func writeNewFile(_ invocation: Invocation) throws -> ExitCode {

@@ -1,6 +1,7 @@
 // Which published profiles suit the weights and the software that `init` has found.
 
 import Base
+import Fleet
 import Profiles
 
 struct ProfileAdvice {

@@ -5,6 +5,7 @@
 
 import Base
 import ClusterState
+import Fleet
 import Planning
 import Profiles
 

@@ -6,9 +6,11 @@ import ClusterState
 import ControlAPI
 import Doctor
 import EventLoop
+import Fleet
 import Glibc
 import Membership
 import Node
+import Shell
 import Supervision
 
 struct MaintenanceRun {

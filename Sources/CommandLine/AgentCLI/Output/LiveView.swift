@@ -5,6 +5,7 @@ import Base
 import EventLoop
 import Glibc
 import Node
+import Shell
 
 /// A part of the terminal that is updated. Without a terminal, the texts are printed one after the other.
 final class LiveView {

@@ -5,6 +5,7 @@ import Base
 import ClusterState
 import Membership
 import Node
+import Shell
 import Supervision
 
 /// The meaning of a piece of text.
@@ -65,4 +66,8 @@ struct Screen {
 
     /// How long ago a time was; empty if there is none.
     func age(of time: WallTime?) -> String { time.map { shortDuration(now - $0) } ?? "" }
+}
+
+extension Console {
+    var screen: Screen { Screen(colour: hasColour, width: terminal?.columns) }
 }

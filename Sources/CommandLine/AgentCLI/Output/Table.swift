@@ -2,6 +2,7 @@
 // characters are replaced.
 
 import Base
+import Shell
 
 /// A table for people.
 struct Table {

@@ -3,9 +3,11 @@
 
 import Base
 import ControlAPI
+import Fleet
 import Planning
 import Profiles
 import RehearsalEngine
+import Shell
 
 /// The shape of every engine group of a deployment.
 struct PlannedWorlds {

@@ -5,6 +5,7 @@ import Base
 import ControlAPI
 import Node
 import Profiles
+import Shell
 
 /// Runs a cluster until its first answer.
 final class Rehearsal {

@@ -6,6 +6,7 @@ import Base
 import ControlAPI
 import HTTP
 import Profiles
+import Shell
 
 /// One completion with its expected text.
 struct RehearsalAnswer {

@@ -11,6 +11,7 @@ import EventLoop
 import Glibc
 import Host
 import Node
+import Shell
 import Supervision
 
 /// The running agents and everything that they have started.

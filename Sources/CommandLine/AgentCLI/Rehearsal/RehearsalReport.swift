@@ -2,6 +2,7 @@
 
 import Node
 import Profiles
+import Shell
 
 /// The results of one rehearsal.
 struct RehearsalReport: Encodable {

@@ -4,6 +4,7 @@
 import Base
 import EventLoop
 import Profiles
+import Shell
 
 /// The directory and the nodes of a rehearsal.
 struct RehearsalSite {

@@ -4,6 +4,7 @@ import Base
 import ClusterState
 import Node
 import Planning
+import Shell
 
 struct DifferenceView {
     let answer: DeploymentDifference

@@ -5,6 +5,7 @@
 import Ascend
 import Base
 import Doctor
+import Shell
 
 /// A diagnosis as lines of text.
 struct DoctorView {

@@ -5,6 +5,7 @@ import ClusterState
 import ControlAPI
 import Membership
 import Node
+import Shell
 import Supervision
 
 /// The result of a drill.

@@ -4,6 +4,7 @@
 import Base
 import ClusterState
 import ControlAPI
+import Shell
 
 /// Formats events one by one. The columns can only become wider, because earlier lines are already printed.
 final class EventView {

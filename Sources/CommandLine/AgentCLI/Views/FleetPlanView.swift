@@ -2,8 +2,10 @@
 
 import Base
 import ClusterState
+import Fleet
 import Planning
 import Profiles
+import Shell
 
 struct FleetPlanView {
     let plan: FleetPlan
@@ -59,33 +61,5 @@ struct FleetPlanView {
         case .remove(let node): "\(node) leaves the cluster, and glm-agent is removed there"
         case .refreshFiles(let nodes): "the file is copied to \(list(nodes)); no agent restarts"
         }
-    }
-}
-
-extension Revision {
-    /// For example `revision 4 of user root for alice@laptop at 2026-…`.
-    var signature: String {
-        guard case .order(let requester) = author else { return "revision \(number) of \(time)" }
-        return "revision \(number) of \(requester?.name.printable ?? "an operator") at \(time)"
-    }
-}
-
-extension FileChange {
-    var signature: String { "the change of \(author?.name.printable ?? "an operator") at \(time)" }
-}
-
-extension StepBack {
-    var text: String {
-        func list(_ names: [String]) -> String { names.joined(separator: ", ").printable }
-        let what =
-            switch self {
-            case .undoes(let past, let names): "this undoes \(past.signature) (\(list(names)))"
-            case .repeats(let past):
-                "\(past.signature) had these settings, and has failed (\(list(past.settings.map(\.setting))))"
-            case .removedNode(let node): "\(node) was removed from the cluster, and gets its secrets again"
-            case .keyReplacedOutsideHistory: "this API key was replaced, and becomes valid again"
-            case .unknown(let names): "no agent tells the history, so this may be an earlier value (\(list(names)))"
-            }
-        return "step back: \(what)"
     }
 }

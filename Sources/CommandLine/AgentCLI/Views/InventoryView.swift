@@ -3,6 +3,7 @@
 
 import Ascend
 import Base
+import Shell
 
 /// An inventory as lines of text.
 struct InventoryView {

@@ -2,6 +2,7 @@
 
 import Base
 import Node
+import Shell
 import Supervision
 
 extension StartComparison {

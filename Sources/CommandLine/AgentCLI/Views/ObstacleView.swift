@@ -2,6 +2,7 @@
 
 import Base
 import Doctor
+import Shell
 
 struct ObstacleView {
     let obstacles: [GateFinding]

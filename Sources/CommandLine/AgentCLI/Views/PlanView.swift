@@ -5,6 +5,7 @@ import Base
 import ControlAPI
 import Doctor
 import Node
+import Shell
 
 /// The committed plan as lines of text.
 struct PlanView {

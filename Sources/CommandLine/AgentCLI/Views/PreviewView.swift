@@ -1,9 +1,11 @@
 // What an order would do. Every order shows this view.
 
+import Fleet
 import Profiles
 import Base
 import ClusterState
 import Node
+import Shell
 
 /// A preview as lines of text.
 struct PreviewView {

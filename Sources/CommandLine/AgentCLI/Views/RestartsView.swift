@@ -4,6 +4,7 @@ import Base
 import ClusterState
 import ControlAPI
 import Node
+import Shell
 import Supervision
 
 /// The recorded restarts as lines of text.

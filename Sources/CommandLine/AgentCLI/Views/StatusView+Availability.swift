@@ -4,6 +4,7 @@
 import Base
 import ClusterState
 import Node
+import Shell
 import Supervision
 
 extension StatusView {

@@ -1,6 +1,7 @@
 // A short status for small terminals, with one line per group, so that an outage is always visible.
 
 import Node
+import Shell
 import Supervision
 
 extension StatusView {

@@ -8,6 +8,7 @@ import Diagnosis
 import Doctor
 import Membership
 import Node
+import Shell
 import Supervision
 
 /// A status as lines of text.

@@ -6,6 +6,7 @@ import ClusterState
 import ControlAPI
 import Diagnosis
 import Node
+import Shell
 import Supervision
 
 /// The answer as lines of text.

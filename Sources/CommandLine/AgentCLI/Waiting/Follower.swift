@@ -3,6 +3,7 @@
 
 import Base
 import ClusterState
+import Shell
 
 /// How a wait has ended.
 enum Ending: Hashable {

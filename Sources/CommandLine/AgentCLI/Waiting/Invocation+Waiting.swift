@@ -4,8 +4,10 @@
 import ClusterState
 import Base
 import ControlAPI
+import Fleet
 import Glibc
 import Node
+import Shell
 import YAML
 
 extension OptionSpec {

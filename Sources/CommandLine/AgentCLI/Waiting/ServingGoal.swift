@@ -2,6 +2,7 @@
 
 import Base
 import ClusterState
+import Fleet
 import Node
 import Supervision
 

@@ -13,21 +13,6 @@ extension ClusterStatus {
         Dictionary(allGroups.map { ($0.name, $0.generation) }, uniquingKeysWith: { first, _ in first })
     }
 
-    /// How the agent of a node is absent, and since when; nil if it is present or unknown.
-    func absence(of node: String) -> (how: String, since: WallTime)? {
-        guard let member = members.first(where: { $0.node == node }) else { return nil }
-        switch member.state {
-        case .dead: return ("does not answer", member.since)
-        case .left: return ("was stopped", member.since)
-        default: return nil
-        }
-    }
-
-    /// The node with the floating address.
-    var addressHolder: NodeID? {
-        routers.first { $0.holdsAddress == true }?.node.map { NodeID($0) }
-    }
-
     /// Whether a node is present that has no rank and may get one.
     var hasSpare: Bool {
         let holders = groups.flatMap(\.ranks).map(\.node)

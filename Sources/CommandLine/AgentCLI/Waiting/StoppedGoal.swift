@@ -1,6 +1,7 @@
 // The goal of `glm-agent stop` and `wait stopped`: no process of the groups is left. If an operator ended the agents
 // before that, their engines would keep running and block the ports for the next cluster.
 
+import Fleet
 import Supervision
 import Base
 import Node

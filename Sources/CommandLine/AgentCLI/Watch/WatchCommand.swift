@@ -2,6 +2,7 @@
 
 import Base
 import EventLoop
+import Shell
 import Supervision
 import YAML
 

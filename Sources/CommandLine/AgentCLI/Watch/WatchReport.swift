@@ -2,6 +2,7 @@
 
 import Base
 import Profiles
+import Shell
 import Supervision
 
 struct WatchReport: Encodable {

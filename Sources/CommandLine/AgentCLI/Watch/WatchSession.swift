@@ -5,6 +5,7 @@ import Engines
 import EventLoop
 import HTTP
 import Profiles
+import Shell
 import Supervision
 
 final class WatchSession {

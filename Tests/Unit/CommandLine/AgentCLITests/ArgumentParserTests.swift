@@ -3,6 +3,7 @@
 import Testing
 
 @testable import AgentCLI
+@testable import Shell
 
 @Suite struct ArgumentParserTests {
     static let parser = ArgumentParser(

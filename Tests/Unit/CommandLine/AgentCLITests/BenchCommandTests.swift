@@ -5,6 +5,8 @@ import Profiles
 import Testing
 
 @testable import AgentCLI
+@testable import CommandSupport
+@testable import Shell
 
 @Suite struct BenchCommandTests {
     private static let shared = "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms"

@@ -5,6 +5,7 @@ import Profiles
 import Testing
 
 @testable import AgentCLI
+@testable import Shell
 
 @Suite struct BenchmarkValueTests {
     @Test(arguments: ProfileCatalog.published.filter { $0.benchmark != nil })

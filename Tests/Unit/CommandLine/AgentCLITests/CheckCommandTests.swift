@@ -6,6 +6,8 @@ import Glibc
 import Testing
 
 @testable import AgentCLI
+@testable import CommandSupport
+@testable import Shell
 
 @Suite struct CheckCommandTests {
     /// Checks the file of one node at 127.0.0.1 whose profile needs two nodes.

@@ -7,6 +7,8 @@ import GoldenFiles
 import Testing
 
 @testable import AgentCLI
+@testable import CommandSupport
+@testable import Shell
 
 @Suite struct CommandTableTests {
     static let commands = ArgumentParser.glmAgent.commands

@@ -3,6 +3,8 @@
 import Testing
 
 @testable import AgentCLI
+@testable import CommandSupport
+@testable import Shell
 
 @Suite struct ConfirmationTests {
     @Test func `a question fits the terminal and breaks lines only between words`() throws {

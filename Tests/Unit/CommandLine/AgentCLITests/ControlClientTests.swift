@@ -7,6 +7,8 @@ import Glibc
 import Testing
 
 @testable import AgentCLI
+@testable import CommandSupport
+@testable import Shell
 
 @Suite(.serialized)
 struct ControlClientTests {

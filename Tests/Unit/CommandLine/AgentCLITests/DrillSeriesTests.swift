@@ -4,6 +4,7 @@ import Node
 import Testing
 
 @testable import AgentCLI
+@testable import CommandSupport
 
 @Suite struct DrillSeriesTests {
     private func titles(_ status: ClusterStatus, interrupting: Set<String>) -> [String] {

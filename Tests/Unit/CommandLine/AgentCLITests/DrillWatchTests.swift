@@ -5,6 +5,7 @@ import Node
 import Testing
 
 @testable import AgentCLI
+@testable import CommandSupport
 @testable import ControlAPI
 
 @Suite struct DrillWatchTests {

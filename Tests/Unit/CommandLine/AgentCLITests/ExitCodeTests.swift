@@ -3,6 +3,8 @@
 import Testing
 
 @testable import AgentCLI
+@testable import CommandSupport
+@testable import Shell
 
 @Suite struct ExitCodeTests {
     static let nobody = "/nonexistent/glm-agent.sock"

@@ -4,6 +4,8 @@ import EventLoop
 import Testing
 
 @testable import AgentCLI
+@testable import CommandSupport
+@testable import Shell
 
 @Suite struct ExplainCommandTests {
     @Test(arguments: [

@@ -4,6 +4,7 @@ import Base
 import Testing
 
 @testable import AgentCLI
+@testable import Shell
 
 @Suite struct FollowerTests {
     private static let start = Instant(nanoseconds: 0)

@@ -4,12 +4,14 @@
 import Base
 import Supervision
 @testable import ClusterState
+@testable import CommandSupport
 @testable import Node
 import Testing
 
 @testable import AgentCLI
 @testable import ControlAPI
 @testable import Doctor
+@testable import Shell
 
 @Suite struct ForeignTextTests {
     private let hostile = "one\ntwo\u{1B}[2Jthree\u{9B}31m"

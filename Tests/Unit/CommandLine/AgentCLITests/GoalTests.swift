@@ -3,6 +3,7 @@
 import Base
 import Membership
 import Supervision
+@testable import CommandSupport
 @testable import Node
 import GoldenFiles
 import Testing

@@ -7,6 +7,9 @@ import Testing
 import YAML
 
 @testable import AgentCLI
+@testable import CommandSupport
+@testable import Fleet
+@testable import Shell
 
 /// Imports files. A call names a file as `FILE`, or as `FILE2` for the second.
 func runImport(_ files: [String], calls: [String]? = nil, options: [String] = []) throws

@@ -7,6 +7,9 @@ import Profiles
 import Testing
 
 @testable import AgentCLI
+@testable import CommandSupport
+@testable import Fleet
+@testable import Shell
 
 @Suite struct InitCommandTests {
     private let directory: TemporaryDirectory

@@ -6,6 +6,8 @@ import PretendNode
 import Testing
 
 @testable import AgentCLI
+@testable import CommandSupport
+@testable import Shell
 
 @Suite(.serialized)
 struct InventoryTests {

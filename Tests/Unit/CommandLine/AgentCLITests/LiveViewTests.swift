@@ -7,7 +7,9 @@ import Supervision
 import Testing
 
 @testable import AgentCLI
+@testable import CommandSupport
 @testable import ControlAPI
+@testable import Shell
 
 @Suite struct LiveViewTests {
     @Test func `a new text replaces only the previous one`() {

@@ -5,6 +5,8 @@ import ClusterState
 import Testing
 
 @testable import AgentCLI
+@testable import CommandSupport
+@testable import Shell
 
 @Suite struct OutputTests {
     @Test func `a column is as wide as its widest cell, and numbers are aligned to the right`() {
@@ -59,33 +61,6 @@ import Testing
     }
 
     @Test(arguments: [
-        ("fits", ["fits"]),
-        ("prose goes on two further in", ["prose goes on two", "  further in"]),
-        ("  a list as well as prose", ["  a list as well as", "    prose"]),
-        ("ready   no (it waits for one)", ["ready   no (it waits", "        for one)"]),
-        ("type `glm-agent why a`", ["type", "  `glm-agent why a`"]),
-        ("01234567890123456789x", ["01234567890123456789", "  x"]),
-        ("\u{1B}[31mred words are as short\u{1B}[0m", ["\u{1B}[31mred words are as", "  short\u{1B}[0m"]),
-        ("内存不足内存不足内存不足", ["内存不足内存不足内存", "  不足"]),
-    ])
-    func `a line breaks between words and continues below its last column`(line: String, lines: [String]) {
-        #expect(line.wrapped(to: 20) == lines)
-    }
-
-    @Test func `lines are wrapped only for a terminal`() {
-        let line = String(repeating: "word ", count: 30) + "end"
-        for terminal in [nil, TerminalSize(columns: 80, rows: 24)] {
-            let (console, printed) = testConsole(terminal: terminal)
-            console.out(line)
-            console.complain(line)
-            for text in [printed.out, printed.complaints] {
-                let lines = text.split(separator: "\n")
-                #expect(terminal == nil ? lines.count == 1 : lines.allSatisfy { $0.count <= 80 })
-            }
-        }
-    }
-
-    @Test(arguments: [
         0, 1_795_547_100_000, 951_782_400_000, 951_868_799_999, 1_709_164_800_123,
         4_107_542_399_999,
     ])
@@ -136,6 +111,11 @@ import Testing
         #expect(abs((noon - StatusSamples.now).inSeconds) < 86_400)
         let day = String(StatusSamples.now.description.prefix(10))
         #expect(moment("\(day) 12:00", before: StatusSamples.now) != nil)
+    }
+
+    @Test func `the summary of a long status is also at its end`() {
+        let lines = StatusView(status: StatusSamples.backoff).text(rows: 10).split(separator: "\n")
+        #expect(Array(lines.suffix(2)) == Array(lines.prefix(2)))
     }
 
     @Test func `special characters in the query of an API path are escaped`() {

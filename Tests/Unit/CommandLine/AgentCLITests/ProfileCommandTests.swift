@@ -8,24 +8,8 @@ import Testing
 import YAML
 
 @testable import AgentCLI
-
-/// A directory for one test. It is removed at the end of the test.
-final class TemporaryDirectory {
-    let path: String
-
-    init() throws {
-        var template = Array("/tmp/glm-test-XXXXXX".utf8CString)
-        let made = try #require(mkdtemp(&template))
-        path = String(cString: made)
-    }
-
-    deinit { try? Files.removeTree(path) }
-
-    func write(_ name: String, _ text: String) throws -> String {
-        try Files.replace("\(path)/\(name)", with: Array(text.utf8))
-        return "\(path)/\(name)"
-    }
-}
+@testable import CommandSupport
+@testable import Shell
 
 /// An operator's own profile with a misspelt variable in line 4.
 private let suspicious = """

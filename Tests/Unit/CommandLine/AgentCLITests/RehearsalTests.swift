@@ -15,7 +15,10 @@ import YAML
 
 @testable import AgentCLI
 @testable import AgentRuntime
+@testable import CommandSupport
 @testable import ControlAPI
+@testable import Fleet
+@testable import Shell
 
 @Suite struct RehearsalTests {
     private func profile() throws -> Profile {

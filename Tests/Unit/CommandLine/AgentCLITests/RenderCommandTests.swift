@@ -8,6 +8,8 @@ import GoldenFiles
 import Testing
 
 @testable import AgentCLI
+@testable import CommandSupport
+@testable import Shell
 
 @Suite struct RenderCommandTests {
     private static let named = "a=10.0.0.1,b=10.0.0.2,c=10.0.0.3,d=10.0.0.4"

@@ -5,6 +5,7 @@ import Base
 import ClusterState
 import Membership
 import Supervision
+@testable import CommandSupport
 @testable import Node
 import GoldenFiles
 import Testing

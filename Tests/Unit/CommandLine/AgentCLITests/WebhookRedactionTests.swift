@@ -3,6 +3,8 @@
 import Testing
 
 @testable import AgentCLI
+@testable import Fleet
+@testable import Shell
 
 @Suite struct WebhookRedactionTests {
     @Test func `a webhook is hidden in every notation, and other URLs stay`() {

@@ -1,0 +1,110 @@
+// What `init` finds on the nodes: the kind of the weights, SGLang and its router. It copies no program to them, so the
+// nodes may have another architecture. Of an answer, only known words and a valid version are kept.
+
+import Ascend
+import Base
+import EventLoop
+import Host
+public import Planning
+public import Profiles
+import Shell
+
+public struct SiteFacts {
+    /// Words in the files of a model that tell which one it is.
+    public enum Mark: String, CaseIterable {
+        case glm5 = "glm_moe_dsa"
+        case flash = "glm5_next"
+        /// A value of `indexer_types`.
+        case sharedIndexer = "\"shared\""
+        case w4a8 = "W4A8"
+        case w8a8 = "W8A8"
+    }
+
+    /// Those of the first node that has the weights.
+    public var marks: Set<Mark>?
+    public var versions: [Version] = []
+    /// The best router of each node. A router that can demand a key is better.
+    public var routers: [RouterProgram] = []
+    /// What could not be examined, and why.
+    public var gaps: [String] = []
+
+    public init(marks: Set<Mark>? = nil, versions: [Version] = [], routers: [RouterProgram] = []) {
+        (self.marks, self.versions, self.routers) = (marks, versions, routers)
+    }
+}
+
+extension RouterProgram {
+    public var canDemandKey: Bool { !refuses("--api-key") }
+}
+
+extension SiteFacts {
+    /// Starts a command on one node.
+    private typealias Shell = ([String]) throws -> ShellJob
+
+    private static let limitSeconds = 60
+
+    /// Examines the nodes that ssh reaches. This host needs no ssh.
+    public init(of entries: [NodeEntry], ssh: String, model: String, engine: EngineKind) throws {
+        self.init()
+        guard engine != .rehearsal else { return }
+        let (nodes, failures) = try RemoteNode.reach(entries, with: ssh, mayBeLocal: false)
+        var shells = nodes.map { node -> Shell in { try node.start($0) } }
+        let own = entries.first { $0.isThisHost }?.name
+        if let own, failures.contains(where: { $0.node == own }) {
+            let loop = try Loop()
+            shells.append { try ShellJob(loop, own, command: shellLine($0)) }
+        }
+        gaps = failures.filter { $0.node != own }.map { "a node was not examined: \($0)" }
+        try examineWeights(in: model, with: shells)
+        if engine.isSGLang { try examineSoftware(in: engine.image, with: shells) }
+    }
+
+    private mutating func examineWeights(in directory: String, with shells: [Shell]) throws {
+        let script = """
+            cd "$0" && head -c 0 config.json || exit
+            grep -sohF "$@" -- config.json *quant_model_description.json | sort -u
+            """
+        let patterns = Mark.allCases.flatMap { ["-e", $0.rawValue] }
+        let command = ["sh", "-c", script, directory] + patterns
+        let answers = try ask(shells, for: "weights", command)
+        marks = answers.first.map { Set($0.compactMap(Mark.init(rawValue:))) }
+    }
+
+    private mutating func examineSoftware(in image: ContainerImage?, with shells: [Shell]) throws {
+        func python(_ question: String) -> [String] {
+            let command = SourcedCommand(
+                ["python3", "-c", question], source: AscendEnvironment.standardScripts,
+                in: image.map(Container.onAnotherNode), within: .seconds(Self.limitSeconds))
+            return [command.executable] + command.arguments
+        }
+        let answers = try ask(shells, for: "SGLang", python(SGLangFinder.versionQuestion))
+        versions = answers.compactMap { lines in lines.compactMap { Version($0) }.first }.uniqued
+        if answers.isEmpty, !shells.isEmpty, image == nil {
+            gaps.append("if SGLang is in a container image, give --engine '{image: IMAGE}'")
+        }
+        let known = SGLang.known.routers.sorted { $0.canDemandKey && !$1.canDemandKey }
+        let question = SGLangFinder.routerQuestion(among: known.map { ($0.name, $0.isModule) })
+        for lines in try ask(shells, for: "router", python(question)) {
+            let names = lines.compactMap { $0.split(separator: "/").last }
+            routers += known.filter { names.contains($0.name[...]) }
+        }
+    }
+
+    /// The lines of each node on which the command succeeds. Each other node adds a gap.
+    private mutating func ask(_ shells: [Shell], for subject: String, _ command: [String]) throws -> [[String]] {
+        let limited = ["timeout", "--signal=KILL", "\(Self.limitSeconds)"] + command
+        var answers: [[String]] = []
+        for job in try shells.map({ try $0(limited) }) {
+            if job.succeeds() {
+                let lines = try job.output().split(separator: "\n")
+                answers.append(lines.map { $0.shortened(to: 300) })
+            } else {
+                // A traceback has the name of the node in its first line, and the reason in its last.
+                let lines = try job.complaint().split(separator: "\n").map { $0.shortened(to: 300) }
+                let ends = lines.prefix(1) + lines.dropFirst().suffix(1)
+                gaps.append("found no \(subject) on \(ends.joined(separator: " "))")
+            }
+        }
+        return answers
+    }
+}

@@ -1,0 +1,148 @@
+// A stale file brings back what somebody has replaced since, and a script that tries again repeats a change that has
+// failed. One rule finds both, for the deployment, the other settings, the nodes and the API key.
+
+public import Base
+public import ClusterState
+import Node
+public import Planning
+
+/// One entry of the history of the cluster.
+public struct PastChange: Hashable {
+    /// For example `revision 4 of user root for alice@laptop at 2026-…`.
+    let signature: String
+    let settings: [SettingChange]
+    let hasFailed: Bool
+}
+
+public enum StepBack: Hashable {
+    /// These settings get the values again that this change has replaced.
+    case undoes(PastChange, settings: [String])
+    case repeats(PastChange)
+    /// `members remove` has removed this node.
+    case removedNode(NodeID)
+    case keyReplacedOutsideHistory
+    /// No agent tells the history, and these settings change.
+    case unknown(settings: [String])
+
+    /// The steps back among `wanted`. The oldest entry of `history` comes first.
+    static func all(in wanted: [SettingChange], after history: [PastChange]) -> [StepBack] {
+        var open = wanted.filter(wanted.mayBringBack)
+        var found: [StepBack] = []
+        var succeeded: [SettingChange] = []
+        var isRepeated = false
+        for past in history.reversed() {
+            if past.hasFailed {
+                guard !isRepeated, wanted.sets(past.settings), !succeeded.sets(past.settings) else { continue }
+                isRepeated = true
+                found.append(.repeats(past))
+                continue
+            }
+            succeeded += past.settings
+            let undone = open.filter { past.settings.contains(where: $0.undoes) }
+            if !undone.isEmpty { found.append(.undoes(past, settings: undone.map(\.setting))) }
+            open.removeAll(where: undone.contains)
+        }
+        return found
+    }
+}
+
+extension SettingChange {
+    /// A setting that is left out gets its default, which may be the earlier value. An entry may have a new name.
+    fileprivate func undoes(_ past: SettingChange) -> Bool {
+        guard let new else { return setting == past.setting }
+        return new == past.old && setting.prefix { $0 != "[" } == past.setting.prefix { $0 != "[" }
+    }
+}
+
+extension [SettingChange] {
+    /// The removal of a node or of a right brings nothing back, and neither does the edit of an entry of a list.
+    fileprivate func mayBringBack(_ change: SettingChange) -> Bool {
+        // Two masked secrets cannot be compared.
+        guard change.new == nil else { return change.old != change.new }
+        let list = change.setting.prefix { $0 != "[" } + "["
+        let isEdit = contains { $0.old == nil && $0.setting.hasPrefix(list) }
+        return !isEdit && !change.isOfNode && !change.setting.hasPrefix("access.")
+    }
+
+    /// Whether these changes set all the values that the others set.
+    fileprivate func sets(_ others: [SettingChange]) -> Bool {
+        others.allSatisfy { other in contains { $0.setting == other.setting && $0.new == other.new } }
+    }
+}
+
+extension ReplicatedState {
+    public func stepsBack(to new: Deployment) -> [StepBack] {
+        let wanted = revisions.filter(\.isWanted)
+        guard let last = wanted.last else { return [] }
+        let history = zip(wanted, wanted.dropFirst()).compactMap { before, revision -> PastChange? in
+            guard case .order = revision.author else { return nil }
+            // A rollback keeps the new key.
+            let old = hasFailed(revision) ? before.deployment.keepingKey(of: revision.deployment) : before.deployment
+            return PastChange(
+                signature: revision.signature, settings: revision.deployment.changes(from: old),
+                hasFailed: hasFailed(revision))
+        }
+        return StepBack.all(in: new.changes(from: last.deployment), after: history)
+    }
+
+    public func stepsBack(to new: FileFingerprint) -> [StepBack] {
+        let history = fileChanges.map {
+            PastChange(signature: $0.signature, settings: $0.settings, hasFailed: $0.hasFailed)
+        }
+        return StepBack.all(in: file.map(new.changes) ?? [], after: history)
+    }
+}
+
+extension FleetPlan {
+    public var stepsBack: [StepBack] {
+        let changed = inForce.map(applied.file.changes)?.map(\.setting) ?? []
+        guard let cluster = facts.cluster else { return changed.isEmpty ? [] : [.unknown(settings: changed)] }
+        var found = cluster.state.stepsBack(to: applied.file)
+        let named = found.flatMap { if case .undoes(_, let names) = $0 { names } else { [String]() } }
+        found += joining.map(\.node).filter { cluster.removed.contains($0) && !named.contains("nodes[\($0)]") }
+            .map(StepBack.removedNode)
+        if isKeyReplacedOutsideHistory {
+            found.append(.keyReplacedOutsideHistory)
+        } else if changesKey, !cluster.keepsHistory {
+            found.append(.unknown(settings: [FileFingerprint.keyName]))
+        }
+        return found + cluster.state.stepsBack(to: file.deployment)
+    }
+
+    /// By 2.1, or by hand.
+    private var isKeyReplacedOutsideHistory: Bool {
+        guard let key = applied.file.key, let state = facts.cluster?.state else { return false }
+        if changesKey { return facts.nodes.flatMap(\.record.replacedKeys).contains { $0.hasPrefix(key) } }
+        let isInUse = facts.cluster?.status.routers.contains { $0.hasOtherKey == false } == true
+        return key == state.file?.key && !isInUse
+            && facts.confirm { $0.fingerprint?.key.map { $0 != key && !state.isReplaced(key: $0) } == true }
+    }
+}
+
+extension Revision {
+    /// For example `revision 4 of user root for alice@laptop at 2026-…`.
+    public var signature: String {
+        guard case .order(let requester) = author else { return "revision \(number) of \(time)" }
+        return "revision \(number) of \(requester?.name.printable ?? "an operator") at \(time)"
+    }
+}
+
+extension FileChange {
+    public var signature: String { "the change of \(author?.name.printable ?? "an operator") at \(time)" }
+}
+
+extension StepBack {
+    public var text: String {
+        func list(_ names: [String]) -> String { names.joined(separator: ", ").printable }
+        let what =
+            switch self {
+            case .undoes(let past, let names): "this undoes \(past.signature) (\(list(names)))"
+            case .repeats(let past):
+                "\(past.signature) had these settings, and has failed (\(list(past.settings.map(\.setting))))"
+            case .removedNode(let node): "\(node) was removed from the cluster, and gets its secrets again"
+            case .keyReplacedOutsideHistory: "this API key was replaced, and becomes valid again"
+            case .unknown(let names): "no agent tells the history, so this may be an earlier value (\(list(names)))"
+            }
+        return "step back: \(what)"
+    }
+}
