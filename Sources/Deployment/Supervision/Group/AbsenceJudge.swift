@@ -104,9 +104,9 @@ struct AbsenceJudge: Hashable, Sendable {
             return decision
         }
 
-        // The silence began with the last answer, if that has just expired.
-        let suspected = round.since(
-            .silence, orFrom: probe.answeredAt.map { max($0, now.earlier(by: round.policy.stableView)) })
+        // The silence began with the last answer, if that has just expired. Until it left, the agent of rank 0 watched.
+        let earliest = now.earlier(by: round.policy.stableView).notBefore(round.view.ranks.first?.absentSince)
+        let suspected = round.since(.silence, orFrom: probe.answeredAt.map { max($0, earliest) })
         var waits: [Wait] = []
         for lost in round.absent {
             if round.view.hasLoaded {

@@ -289,4 +289,22 @@ import Testing
         let decision = group.decide()
         #expect(decision.condition == .waiting && decision.reason == .waits(.firstReport(NodeID("node-1"))))
     }
+
+    @Test func `an old answer does not shorten the wait that begins when the agent of rank 0 goes too`() throws {
+        func wait(afterOldAnswer: Bool) throws -> Duration {
+            var group = GroupDriver.serving()
+            group.lose(1)
+            if afterOldAnswer {
+                _ = group.decide()
+                group.engineAnswers(.answers)
+                _ = group.decide(after: .seconds(60))
+            }
+            group.lose(0)
+            _ = group.decide()
+            group.engineAnswers(.unreachable("no answer"))
+            let until = group.decide().until
+            return try #require(until) - group.now
+        }
+        #expect(try wait(afterOldAnswer: true) == wait(afterOldAnswer: false))
+    }
 }
