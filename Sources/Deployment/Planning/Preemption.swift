@@ -24,7 +24,10 @@ struct Preemption {
             }
             // One step would leave a better placement to the next plan, which may start from another one.
             let before = placement
-            while let found = improve(before, for: group, below: penalty(of: wanted, in: placement)) {
+            let isSuspicion = penalty(of: wanted, in: before) < Candidate.unfitPenalty
+            while let found = improve(
+                before, for: group, below: penalty(of: wanted, in: placement), sparesLoads: isSuspicion)
+            {
                 placement = found
                 if search.canStart(group, in: placement) { break }
             }
@@ -40,10 +43,9 @@ struct Preemption {
 
     /// The role looks for nodes that are not avoided, and then for better ones than it has. Any node is better than
     /// none.
-    private func improve(_ placement: Placement, for group: Int, below penalty: Int) -> Placement? {
-        let isSuspicion = penalty < Candidate.unfitPenalty
-        return [0, penalty].lazy.compactMap {
-            place(group, in: placement, with: search.excluding(fromPenalty: $0), sparesLoads: isSuspicion)
+    private func improve(_ placement: Placement, for group: Int, below penalty: Int, sparesLoads: Bool) -> Placement? {
+        [0, penalty].lazy.compactMap {
+            place(group, in: placement, with: search.excluding(fromPenalty: $0), sparesLoads: sparesLoads)
         }.first
     }
 

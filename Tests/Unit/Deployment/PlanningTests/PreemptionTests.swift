@@ -68,6 +68,21 @@ import Testing
         #expect(after.group(GroupName("decode-0"))?.ranks.map(\.node.name) == ["n5", taken])
     }
 
+    @Test func `a role that must end a load also leaves the worst suspect`() throws {
+        let profile = try shape(prefill: (4, 1), decode: (1, 2))
+        var holdings = Holdings(try plan(profile, nodes(6)))
+        for index in 0..<4 { holdings.groups[index].activity = index == 3 ? .loading : .serving }
+        var candidates = nodes(6)
+        candidates[1].penaltyWhenFree = 5
+        candidates[2].penaltyWhenFree = 2
+        candidates[4] = candidates[4].with(.unusable)
+        candidates[5] = candidates[5].with(.avoided)
+        candidates[5].penalty = 5
+        let deployment = Deployment(profile: profile, modelPath: "/w", engine: .sglang)
+        let after = Scheduler.schedule(deployment, on: candidates, keeping: holdings)
+        #expect(after.group(GroupName("decode-0"))?.ranks.map(\.node.name).sorted() == ["n3", "n4"])
+    }
+
     /// A group that runs keeps its node in the next holdings, whatever the plan says.
     @Test func `while most nodes are suspects, the plan comes to rest, and moves only groups that lend a node`() throws
     {
