@@ -135,7 +135,7 @@ extension Checker {
         checkDevicesOfContainers()
         for (node, found) in answered { checkDies(node, found) }
         let counts = Set(answered.compactMap { $0.found.inventory.dies.value?.count })
-        return counts.sorted().map { "\($0)" }.joined(separator: " or ") + " dies a node, all OK"
+        return counts.sorted().map { "\($0)" }.joined(separator: " or ") + " dies a node, all usable"
     }
 
     private mutating func checkDies(_ node: NodeID, _ found: NodeExamination) {

@@ -55,7 +55,7 @@ extension Checker {
         compare(
             .info, "kernel", values(\.inventory.kernel.release.value), remedy: "nothing, if the driver supports both"
         )
-        return "as in the publication, and no virtual machine"
+        return "nothing left to tune, and no virtual machine"
     }
 
     /// Neither the publication nor any profile sets transparent huge pages. Nodes with different settings have

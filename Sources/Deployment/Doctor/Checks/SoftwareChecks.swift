@@ -148,7 +148,7 @@ extension Checker {
             },
             shown: { String($0.prefix(16)) }, remedy: remedy)
         compareFiles(digests, remedy: remedy)
-        guard let first = digests.first?.value else { return "" }
+        guard let first = digests.first?.value else { return "no weights are needed" }
         return "\(first.path): \(first.files.count) files, \(first.totalBytes) bytes"
     }
 
