@@ -237,8 +237,8 @@ class Test(Watch):
         return self.history.unchecked() if is_whole else []
 
     def must_go_on(self):
-        minutes = self.options.minutes + (EXTRA_MINUTES if self.unchecked() else 0)
-        return time.monotonic() < self.begun + minutes * 60
+        overtime = (time.monotonic() - self.begun) / 60 - self.options.minutes
+        return overtime < 0 or overtime < EXTRA_MINUTES and bool(self.unchecked())
 
     def rounds(self):
         if not self.plan()["spares"]:

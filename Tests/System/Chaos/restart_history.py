@@ -19,7 +19,7 @@ MAY_CHANGE = ("epoch", "failure", "die", "seconds", "total_seconds")
 # fault.
 ROUNDING_SECONDS, MARGIN_SECONDS = 0.005, 1
 # A failure that the tests find begins at their last pass. Under traffic, they are two `canary_interval`s apart.
-TEST_PAUSE_SECONDS = 20
+TEST_GAP_SECONDS = 20
 
 
 def key(record):
@@ -102,7 +102,7 @@ class RestartHistory:
         leaders = set().union(*history.leaders.values())
         leaders |= {event["node"] for event in history.events.known.values()
                     if event["kind"] == "elected"}
-        placed = {(name, node, rank) for groups in history.plans.known.values()
+        placed = {(name, node, rank) for groups in list(history.plans.known.values())
                   for name, *_, ranks in groups for rank, node, _ in ranks}
         # A plan may be replaced between two looks of the observer. Its event remains.
         events = " ".join(event["text"] for event in history.events.known.values() if event["kind"] == "planned")
@@ -181,7 +181,7 @@ class RestartHistory:
         if abs(sum(seconds[part] or 0 for part in PARTS) - total) > ROUNDING_SECONDS:
             return f"{text(record)}: {seconds} is not {total} s"
         if "test requests" in record["why"]:
-            longest += TEST_PAUSE_SECONDS
+            longest += TEST_GAP_SECONDS
         if total > longest + MARGIN_SECONDS:
             return f"{text(record)}: {total} s, in a fault of {longest:.1f} s"
         return None
