@@ -800,7 +800,7 @@ components:
         interrupt: {type: boolean, description: "Accept a time in which no request is answered."}
         at_once: {type: boolean,
                   description: "End the groups now, without a successor and without finishing their requests."}
-        no_borrow: {type: boolean, description: "Never pause a group of another role to get nodes for a successor."}
+        no_borrow: {type: boolean, description: "Never stop a group of another role to get nodes for a successor."}
     MembersOrder:
       type: object
       required: [order, node]

@@ -73,7 +73,7 @@ public struct ProgramFiles {
             throw CommandFailure(
                 "\(node.name) is \(architecture): add exactly one file to the command, "
                     + "glm_agent-*\(wheel) or glm-agent-*\(archive)",
-                exitCode: .usage)
+                whatToDo: "--help explains the arguments.", exitCode: .usage)
         }
         return [
             Self.program: NodeFile(try Files.read(ownExecutable()), mode: "755"),

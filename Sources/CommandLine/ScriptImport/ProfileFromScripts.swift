@@ -8,10 +8,9 @@ public import Shell
 import YAML
 
 /// Prints the profile, and the remarks about the scripts.
-/// - Parameters:
-///   - calls: files, or calls such as `RANK=1 start.sh decode`.
-///   - name: nil for the name of the first file.
-///   - choose: gets the numbers of the deployments in the scripts. It may return nil if there is only one.
+///
+/// A call is a file, or a line such as `RANK=1 start.sh decode`. The default name is that of the first file. `choose`
+/// gets the numbers of the deployments in the scripts, and may return nil if there is only one.
 public func printProfile(
     of calls: [String], named name: String?, on console: Console, choose: (ClosedRange<Int>) throws -> Int?
 ) throws {

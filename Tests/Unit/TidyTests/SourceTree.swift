@@ -18,7 +18,7 @@ struct SourceFile: Sendable, CustomStringConvertible {
     /// The names of the imported modules, without access levels and kinds.
     var imports: [String] {
         lines.compactMap { line -> String? in
-            guard line.has("import") else { return nil }
+            guard line.has("import"), !line.hasPrefix("//") else { return nil }
             let words = line.split(separator: " ").map(String.init)
             guard let index = words.firstIndex(of: "import"), index <= 2, !line.hasPrefix(" ") else { return nil }
             return words.last.map { String($0.prefix { $0 != "." }) }
