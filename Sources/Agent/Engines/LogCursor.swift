@@ -1,5 +1,5 @@
 // A position in a rotated log, without an open file. The file is identified by its inode, which a rotation does not
-// change. If nothing was appended, a check costs one `stat`.
+// change, and by the bytes that were read last. A new file may get the inode number of a deleted one.
 
 import EventLoop
 import Glibc
@@ -9,10 +9,13 @@ struct LogCursor: Hashable, Sendable {
     /// The largest part of an existing log that is read, in bytes.
     static let backlogBytes = 8 << 20
     private static let pieceBytes = 256 << 10
+    private static let comparedBytes = 256
 
     private let directory: String
     private var inode: UInt64?
     private var offset = 0
+    /// The bytes just before `offset`.
+    private var lastBytes: [UInt8] = []
 
     /// - Parameter directory: the directory of the log files. They may appear later.
     init(directory: String) {
@@ -20,30 +23,35 @@ struct LogCursor: Hashable, Sendable {
     }
 
     private struct File {
-        let index: Int
+        let opened: OpenFile
         let inode: UInt64
         let length: Int
     }
 
     /// Passes on everything that was appended since the last call.
     mutating func readOn(_ body: ([UInt8]) -> Void) throws(UVError) {
-        guard let current = try file(0) else { return }
-        if inode == current.inode, offset == current.length { return }
-        var files = [current]
-        while let older = try file(files.count) { files.append(older) }
-        if let inode, let index = files.firstIndex(where: { $0.inode == inode && $0.length >= offset }) {
-            files.removeSubrange((index + 1)...)
-        } else if inode == nil {
+        var files: [File] = []
+        var isFound = false
+        while !isFound, let file = try file(files.count) {
+            files.append(file)
+            isFound = try hasPosition(in: file)
+        }
+        guard !files.isEmpty else { return }
+        if inode == nil {
             begin(&files)
-        } else {
+        } else if !isFound {
             // The file that was being read is gone, so all remaining files are newer.
-            offset = 0
+            inode = nil
         }
         for file in files.reversed() {
-            if file.inode != inode, inode != nil { offset = 0 }
-            inode = file.inode
+            if file.inode != inode { (inode, offset, lastBytes) = (file.inode, 0, []) }
             try read(file, body)
         }
+    }
+
+    private func hasPosition(in file: File) throws(UVError) -> Bool {
+        guard file.inode == inode else { return false }
+        return try file.opened.read(at: offset - lastBytes.count, count: lastBytes.count) == lastBytes
     }
 
     /// Skips everything before the last ``backlogBytes``.
@@ -60,28 +68,27 @@ struct LogCursor: Hashable, Sendable {
     }
 
     private mutating func read(_ file: File, _ body: ([UInt8]) -> Void) throws(UVError) {
-        let opened = try OpenFile(EngineLog.file(file.index, in: directory), .read)
-        var status = stat()
-        // The file was rotated in the meantime. The next call finds it under its new name.
-        guard fstat(opened.descriptor, &status) == 0, UInt64(status.st_ino) == file.inode else {
-            return
-        }
-        while true {
-            let bytes = try opened.read(at: offset, count: Self.pieceBytes)
+        while offset < file.length {
+            let bytes = try file.opened.read(at: offset, count: min(Self.pieceBytes, file.length - offset))
             guard !bytes.isEmpty else { return }
             offset += bytes.count
+            lastBytes = (lastBytes + bytes.suffix(Self.comparedBytes)).suffix(Self.comparedBytes)
             body(bytes)
         }
     }
 
     /// nil if the file does not exist.
     private func file(_ index: Int) throws(UVError) -> File? {
-        var status = stat()
         let path = EngineLog.file(index, in: directory)
-        guard stat(path, &status) == 0 else {
-            guard errno != ENOENT else { return nil }
+        let opened: OpenFile
+        do { opened = try OpenFile(path, .read) } catch {
+            guard error.code == -ENOENT else { throw error }
+            return nil
+        }
+        var status = stat()
+        guard fstat(opened.descriptor, &status) == 0 else {
             throw UVError(errno: errno, operation: "look at", subject: path)
         }
-        return File(index: index, inode: UInt64(status.st_ino), length: Int(status.st_size))
+        return File(opened: opened, inode: UInt64(status.st_ino), length: Int(status.st_size))
     }
 }

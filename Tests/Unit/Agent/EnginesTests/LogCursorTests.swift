@@ -1,6 +1,7 @@
 // Continuing to read a log from the last position, across log rotations.
 
 import EventLoop
+import Glibc
 import Testing
 
 @testable import Engines
@@ -56,8 +57,22 @@ extension EnginesTests {
                 log.write(Array("a\n".utf8))
                 #expect(try read(&cursor) == "a\n")
                 for _ in 0..<9 { log.write(Array("b\nc\n".utf8)) }
-                // The file system may reuse the inode number of the last file.
                 #expect(try read(&cursor).hasSuffix("c\n"))
+            }
+        }
+
+        @Test(arguments: ["b\n", "b\nc\n"])
+        func `a new file with the inode number of a deleted one is read from its start`(text: String) throws {
+            try withDirectory { directory in
+                let log = try RotatingLog(directory: directory, limits: LogLimits(fileBytes: 1000, files: 2))
+                var cursor = LogCursor(directory: directory)
+                log.write(Array("a\n".utf8))
+                #expect(try read(&cursor) == "a\n")
+                // A test cannot choose an inode number, so it gives the same file another content.
+                let descriptor = open(EngineLog.file(0, in: directory), O_WRONLY | O_TRUNC)
+                defer { close(descriptor) }
+                try #require(write(descriptor, text, text.utf8.count) == text.utf8.count)
+                #expect(try read(&cursor) == text)
             }
         }
 
