@@ -132,9 +132,14 @@ public final class VendorTool: ToolQuestions {
         }
     }
 
+    /// The oldest answer is renewed first. In a fixed order, a slow tool would always drop the same questions.
+    private func place(of optional: Question) -> (Duration, Instant) {
+        (.zero - optional.queueTimeout, answers[optional.arguments]?.at ?? .zero)
+    }
+
     private func start(_ executable: String, _ lock: HostLock?) {
         othersSince = nil
-        let optional = waiting.indices.min { waiting[$0].queueTimeout > waiting[$1].queueTimeout }
+        let optional = waiting.indices.min { place(of: waiting[$0]) < place(of: waiting[$1]) }
         let question = waiting.remove(at: waiting.firstIndex { $0.deadline == nil } ?? optional ?? 0)
         calls += 1
         asked = calls

@@ -97,6 +97,24 @@ struct VendorToolTests {
         #expect(late.map(\.kind) == [.timedOut] && node.calls.count == 3)
     }
 
+    @Test func `the optional npu-smi call with the oldest answer comes first`() throws {
+        let node = try PretendNode([:])
+        let loop = try Loop()
+        let tool = tool(loop, node)
+        func order(of cards: [Int]) -> [Int] {
+            var told: [Int] = []
+            for card in cards {
+                tool.ask(["info", "-t", "ecc", "-i", "\(card)", "-c", "0"], queueTimeout: timeout) { _ in
+                    told.append(card)
+                }
+            }
+            #expect(loop.run(within: timeout) { told.count == cards.count })
+            return told
+        }
+        #expect(order(of: [1, 0]) == [1, 0])
+        #expect(order(of: [0, 1, 2]) == [2, 1, 0])
+    }
+
     @Test func `after an npu-smi call that hung, the next caller starts a new one`() throws {
         let node = try PretendNode(["npu_smi": "hang"])
         let loop = try Loop()
