@@ -18,7 +18,7 @@ public struct RemoteNode {
     /// The address in the cluster, if the operator has given it.
     private let givenAddress: String?
     /// The shell command that connects to the node.
-    public let ssh: String
+    let ssh: String
     public let loop: Loop
     public fileprivate(set) var survey = NodeSurvey()
 
@@ -48,13 +48,13 @@ public struct RemoteNode {
     }
 
     /// The command with which the user of the connection runs these words as root.
-    public func asRoot(_ words: [String]) -> String {
+    func asRoot(_ words: [String]) -> String {
         shellLine((self[.user] == "root" ? [] : ["sudo", "-n"]) + words)
     }
 
     /// Starts node.sh, followed by this script. A heartbeat is an empty line in each second, as long as this process
     /// lives.
-    public func start(script: some Sequence<UInt8>, sendsHeartbeat: Bool = false) throws -> ShellJob {
+    func start(script: some Sequence<UInt8>, sendsHeartbeat: Bool = false) throws -> ShellJob {
         try ShellJob(
             loop, name, command: shellCommand(sendsHeartbeat: sendsHeartbeat), input: PackageResources.node_sh + script)
     }
@@ -74,8 +74,22 @@ public struct RemoteNode {
     }
 
     /// Starts the calls one after the other. Bash runs none of them unless all have arrived.
-    public func start(_ calls: [String]...) throws -> ShellJob {
+    func start(_ calls: [String]...) throws -> ShellJob {
         try start(script: "{\n\(calls.map(shellLine).text)} </dev/null\n".utf8)
+    }
+
+    /// Starts `glm-agent relay` on the node. The descriptor is its standard input and output.
+    public func startRelay(on descriptor: Int32) throws -> ChildProcess {
+        let command = "exec \(ssh) \(shellLine([asRoot([self[.program], "relay"])]))"
+        let child = ChildSpecification(
+            executable: "sh", arguments: ["-c", command],
+            descriptors: [.inherit(descriptor), .inherit(descriptor), .null])
+        return try ChildProcess(loop, child) { _ in }
+    }
+
+    /// Throws if the node cannot use this floating address beside its own.
+    public func checkEndpoint(_ host: String, from own: String) throws {
+        try start(["glm-agent", "check-endpoint", host, own]).value()
     }
 
     /// Where another node reaches this one. The operator or the operator's ssh says that, and never the node itself.
@@ -158,6 +172,16 @@ extension [RemoteNode] {
             _ = job.wait()
             return try? RemoteNode.Status(json: AgentAnswer(JSONValue(parsing: job.output())).json)
         }.first { $0.leader != nil }
+    }
+
+    /// The names of the nodes on which SGLang runs without an agent.
+    public func withForeignEngines() throws -> [String] {
+        try zip(self, map { try $0.start(["foreign_engines"]) }.values()).filter { !$1.isEmpty }.map(\.0.name)
+    }
+
+    /// Removes these nodes from ``ApplyRecord/cordons``.
+    public func forgetCordons(of names: [String]) throws {
+        try map { try $0.start(["remove_lines", ApplyRecord.path] + names.map { "cordon \($0)" }) }.values()
     }
 
     public func surveyedAgain() throws -> [RemoteNode] {

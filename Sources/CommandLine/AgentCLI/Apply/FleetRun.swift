@@ -78,9 +78,7 @@ final class FleetRun {
         case .stageFiles, .startAgents, .changeFiles, .refreshFiles, .planAgain: break
         case .uncordon(let returning):
             try give("/v1/uncordon", returning)
-            try nodes.map {
-                try $0.start(["remove_lines", ApplyRecord.path] + returning.map { "cordon \($0)" })
-            }.values()
+            try nodes.forgetCordons(of: returning.map(\.name))
         case .record: try record(plan.applied)
         case .cordon(let nodes): try give("/v1/cordon", nodes)
         case .forget(let node): try order(.remove, node, force: true)
@@ -245,11 +243,7 @@ final class FleetRun {
     /// The launch gate keeps the groups from dies that SGLang holds. The operator decides when that service ends.
     func awaitScripts() throws {
         guard cluster?.state.provenRevision ?? 0 == 0 else { return }
-        func busy() throws -> [String] {
-            try zip(nodes, nodes.map { try $0.start(["foreign_engines"]) }.values())
-                .filter { !$1.isEmpty }.map(\.0.name)
-        }
-        let (names, deadline) = (try busy(), currentInstant() + (try invocation.waitLimit()))
+        let (names, deadline) = (try nodes.withForeignEngines(), currentInstant() + (try invocation.waitLimit()))
         guard !names.isEmpty else { return }
         let runs = "SGLang already runs on \(names.joined(separator: ", "))."
         if try invocation.showObstacles(to: plan, on: nodes, hasPreflight: plan.target.policy.hasPreflight) {
@@ -259,7 +253,7 @@ final class FleetRun {
         }
         console.out("\(runs) Busy dies and ports count as its own, so check that no other program holds one.")
         console.out("End it when you are ready: \(ScriptWatch.rule).")
-        while waits, currentInstant() < deadline, try !busy().isEmpty {
+        while waits, currentInstant() < deadline, try !nodes.withForeignEngines().isEmpty {
             sleep(5)
         }
     }

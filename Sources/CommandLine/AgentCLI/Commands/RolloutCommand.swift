@@ -214,7 +214,7 @@ extension Invocation {
             let own = status.members.first(where: { $0.node == status.node })?.address
         else { return }
         guard let node = try control.relay?.node else { return try checkEndpoint(host, from: own) }
-        try node.start(["glm-agent", "check-endpoint", host, own]).value()
+        try node.checkEndpoint(host, from: own)
     }
 
     /// The old endpoint closes, so a new floating address must be usable. Only a node can ask its network.

@@ -116,10 +116,7 @@ final class ControlRelay {
             throw UVError(errno: errno, operation: "connect to", subject: node.name)
         }
         defer { close(ends[1]) }
-        let command = "exec \(node.ssh) \(shellLine([node.asRoot([node[.program], "relay"])]))"
-        let ssh = ChildSpecification(
-            executable: "sh", arguments: ["-c", command], descriptors: [.inherit(ends[1]), .inherit(ends[1]), .null])
-        let new = Link(node: node, ssh: try ChildProcess(node.loop, ssh) { _ in }, descriptor: ends[0])
+        let new = Link(node: node, ssh: try node.startRelay(on: ends[1]), descriptor: ends[0])
         (link, isNew, connectedAt) = (new, true, currentInstant())
         return new
     }
