@@ -40,17 +40,18 @@ struct ViewPublisher: Sendable {
     /// Computes what the loss of each node would cost, unless `lossCosts` is still valid.
     mutating func forecast(_ cluster: ClusterKnowledge, _ seen: Observations) {
         let state = cluster.state
+        // The costs during a load would be outdated at once. During a rollout, each preview would also run all its
+        // steps, and that can take longer than the election timeout.
+        let isSettled = state.running.allSatisfy { $0.hasLoaded && state.change(of: $0) == nil }
+        guard isSettled, state.retired.isEmpty else {
+            lossCosts = nil
+            return
+        }
         let voters = cluster.view.votersHere
         let basis = LossBasis(
             epoch: state.epoch, instances: state.instances, taints: state.taints,
             absent: Set(seen.absences.keys), voters: voters, isPaused: state.pause != nil)
         guard basis != lossCosts?.basis else { return }
-        // The costs during a load would be outdated at once.
-        let isSettled = state.running.allSatisfy(\.hasLoaded) && state.retired.isEmpty
-        guard isSettled else {
-            lossCosts = (basis: basis, costs: [])
-            return
-        }
         let hasSpareVoter = (voters.count - 1) * 2 > cluster.view.participants.voters.count
         let nodes = SchedulerInput(state, seen, at: cluster.stamp)
         let costs = LossCost.all(in: nodes) { lost in hasSpareVoter || !voters.contains(lost) }

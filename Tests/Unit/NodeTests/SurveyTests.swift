@@ -87,6 +87,15 @@ extension Cluster {
         #expect(try cluster.indices.allSatisfy { try cluster.taints(of: $0).isEmpty })
     }
 
+    @Test func `the cost of a loss is not computed while a group waits for its replacement`() throws {
+        var cluster = try serving(nodes: 4)
+        // Without a spare, this order waits.
+        #expect(try cluster.ask(0, .propose(.restart(GroupName("decode-0"), Strategy(mayInterrupt: false)))).isAccepted)
+        cluster.pass(.seconds(2))
+        #expect(try cluster.group("decode-0", by: 0).generation == 1)
+        #expect(try cluster.cost(.decode) == nil)
+    }
+
     @Test func `a loss that takes the majority of the voters is not repaired`() throws {
         let cluster = try serving(nodes: 5)
         let machine = try cluster.machine(0)
