@@ -10,7 +10,7 @@ import statistics
 import sys
 import time
 
-from bottlenecks import PAIR, load, serving
+from bottlenecks import SHORT_PAIR, load, serving
 from lab import expect, isolate, wait_for
 
 # The times are long, so that the timers of the model set the speed even on a busy machine.
@@ -28,7 +28,7 @@ LOADS = {
 
 def profile(prefill, decode):
     """Each group has one node. The rehearsal engine does not limit the running requests."""
-    text = PAIR.replace("cards: 3", f"cards: {prefill + decode}").replace("nodes: 2", "nodes: 1")
+    text = SHORT_PAIR.replace("cards: 3", f"cards: {prefill + decode}").replace("nodes: 2", "nodes: 1")
     text = text.replace("--tp-size: 2", "--tp-size: 1")
     return text.replace("prefill:\n    groups: 1", f"prefill:\n    groups: {prefill}").replace(
         "decode:\n    groups: 1", f"decode:\n    groups: {decode}")

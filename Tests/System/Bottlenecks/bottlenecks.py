@@ -24,12 +24,15 @@ def pair_with(argument):
     return PAIR.replace("\narguments:", f"\narguments:\n  {argument}")
 
 
+# The times of some models are made for 20 tokens. A long test would take more than a minute, so these refuse it.
+SHORT_PAIR = pair_with("--context-length: 256")
+
 # The name, the variables of the model, the profile, and the expected kind and stage.
 CASES = [
     ("slow prefill", {"PREFILL_SECONDS": 0.03}, PAIR, "prefill", "prefill_queue"),
     ("slow prefill that fills decode", {"PREFILL_SECONDS": 0.05, "MEMORY_TOKENS": 150}, PAIR, "prefill",
      "prefill_queue"),
-    ("slow network", {"TRANSFER_SECONDS": 0.03}, PAIR, "network", "transfer"),
+    ("slow network", {"TRANSFER_SECONDS": 0.03}, SHORT_PAIR, "network", "transfer"),
     ("large batches", {"BATCH_SECONDS": 0.05}, PAIR, "decode", "decode"),
     ("full batches", {"BATCH_SECONDS": 0.05}, pair_with("--max-running-requests: 4"), "decode", "decode_queue"),
     ("small cache", {"MEMORY_TOKENS": 600}, pair_with("--mem-fraction-static: 0.1"), "memory", "decode_queue"),
