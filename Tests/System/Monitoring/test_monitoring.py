@@ -59,6 +59,15 @@ class Webhooks(ClusterTest):
             self.assertTrue(sequences)
             self.assertCountEqual(sequences, set(sequences))
 
+    def test_the_message_about_an_outage_tells_the_cause_the_repair_and_the_advice(self):
+        self.receivers.listen(8080)
+        self.form(notify=[{"url": "http://127.0.0.1:8080/all", "events": ["ended"]}])
+        self.glm("drill", "kill-shard", "decode-0/1", "--yes")
+        _, body = wait_for("a message", lambda: self.receivers.messages)[0]
+        self.assertIn("decode-0", body["briefing"]["cause"])
+        self.assertIn("Answers return", body["briefing"]["repair"])
+        self.assertIn("do nothing", body["briefing"]["advice"])
+
     @contextlib.contextmanager
     def message(self, kind, node):
         before, start = self.receivers.events("all", kind=kind, node=node), time.monotonic()
