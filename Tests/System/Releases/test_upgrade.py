@@ -1,7 +1,7 @@
-"""`glm-agent upgrade` from 2.0.0 and back, on a cluster that 2.0.0 has installed. `Tests/run upgrade` runs these tests.
+"""`glm-agent upgrade` from an old release and back, on a cluster that this release has installed.
 
 The nodes have a real systemd and sshd. They run 1P1D with two real routers behind a floating address.
-GLM_OLD_AGENT names the program of 2.0.0.
+GLM_OLD_AGENT names the old program. `RandomWeights` and `WayBack` need 2.0.0. `Tests/run upgrade` runs these tests.
 """
 
 import concurrent.futures
@@ -62,10 +62,10 @@ class OldCluster(NodesTest):
 
     # Orders and faults
 
-    def apply(self, program, code=0, **settings):
+    def apply(self, program, *options, code=0, **settings):
         lines = [f"{name}: {json.dumps(value)}\n" for name, value in (self.settings | settings).items()]
         self.write("agent.yaml", "".join(lines))
-        self.glm("apply", "-y", "--timeout", "2m", "agent.yaml", program=program, code=code)
+        self.glm("apply", "-y", "--timeout", "2m", *options, "agent.yaml", program=program, code=code)
 
     def overrides(self, **environment):
         return {"environment": self.settings["overrides"]["environment"] | environment}
@@ -196,12 +196,13 @@ class Mixed(OldCluster):
             # Each group has a rank of each version. Rank 0 of prefill is new, and that of decode is old.
             self.upgrade(NEW, [new, self.nodes[3]])
         self.assertIn("Let `glm-agent upgrade` finish", str(self.status(new)["notes"]))
-        self.assert_an_old_leader_is_not_said_to_pause(new, old)
+        if "2.0.0" in old.sh("glm-agent --version"):
+            self.assert_an_old_leader_is_not_said_to_pause(new, old)
         for leader in old, new:
             self.lead(leader)
             for group in "decode-0", "prefill-0":
                 self.assert_crash_costs_one_load(group)
-            self.apply(NEW, overrides=self.overrides(GLM_REHEARSAL_LOAD_SECONDS=1 if leader is old else 2))
+            self.apply(NEW, overrides=self.overrides(GLM_REHEARSAL_LOAD_SECONDS=1 if leader is old else 3))
             self.await_service()
             self.assertEqual(self.status()["leader"], leader.name)
         with self.unnoticed():
@@ -233,9 +234,9 @@ class RandomWeights(OldCluster):
         without_tests = TIMING | {"canary_interval": "off"}
         self.apply(NEW, timing=without_tests)
         self.upgrade(NEW)
-        self.apply(NEW, random_weights=True)
+        self.apply(NEW, "--step-back", random_weights=True)
         self.await_service()
-        self.apply(NEW, timing=without_tests)
+        self.apply(NEW, "--step-back", timing=without_tests)
         self.upgrade(OLD)
         self.apply(OLD)
         self.await_service()
@@ -266,7 +267,7 @@ class WayBack(OldCluster):
         self.apply(NEW, cluster_id="a1b2c3", fallback_return="manual")
         self.assert_way_back_is_refused("cluster_id", "fallback_return")
         self.everywhere("sed -i /^cluster_id:/d /etc/glm-agent/agent.yaml")
-        self.apply(NEW)
+        self.apply(NEW, "--step-back")
 
         first.sh("glm-agent pause")
         self.assert_way_back_is_refused("glm-agent resume")
