@@ -30,7 +30,7 @@ extension StatusView {
     var lossCosts: String {
         status.lossCosts.grouped(by: \.text).map { text, costs in
             "a \(costs.map(\.role.rawValue).joined(separator: " or ")) node: \(text)"
-        }.joined(separator: "; ").or("not known until the groups serve")
+        }.joined(separator: "; ").or("not known until the groups serve and no change is pending")
     }
 
     /// Names the roles of which it is not known whether a group answers.
