@@ -45,6 +45,8 @@ public final class VendorTool: ToolQuestions {
     /// The call that hangs in the driver; nil if none does.
     private var hanging: String?
     private var answers: [[String]: (text: String, at: Instant)] = [:]
+    /// The number of the last call with these arguments.
+    private var lastCalls: [[String]: Int] = [:]
     /// Since when another process of this host has held the lock; nil if none does.
     private var othersSince: Instant?
     private var timer: LoopTimer?
@@ -132,9 +134,9 @@ public final class VendorTool: ToolQuestions {
         }
     }
 
-    /// The oldest answer is renewed first. In a fixed order, a slow tool would always drop the same questions.
-    private func place(of optional: Question) -> (Duration, Instant) {
-        (.zero - optional.queueTimeout, answers[optional.arguments]?.at ?? .zero)
+    /// Optional questions take turns. In a fixed order, a slow tool would always drop the same questions.
+    private func place(of optional: Question) -> (Duration, Int) {
+        (.zero - optional.queueTimeout, lastCalls[optional.arguments] ?? 0)
     }
 
     private func start(_ executable: String, _ lock: HostLock?) {
@@ -143,6 +145,9 @@ public final class VendorTool: ToolQuestions {
         let question = waiting.remove(at: waiting.firstIndex { $0.deadline == nil } ?? optional ?? 0)
         calls += 1
         asked = calls
+        // Other nodes choose the addresses of pings, so the number of questions has no limit.
+        if lastCalls.count >= 4096 { (answers, lastCalls) = ([:], [:]) }
+        lastCalls[question.arguments] = calls
         // The child inherits the lock when it starts. Until then this process must hold it.
         withExtendedLifetime(lock) {
             runner.run(
@@ -163,8 +168,6 @@ public final class VendorTool: ToolQuestions {
         if case .success(let result) = result {
             let isBusy = ToolComplaint(in: result.text)?.kind == .busy
             if isBusy, !question.isRepeated { return askAgain(question) }
-            // Other nodes choose the addresses of pings, so the number of questions has no limit.
-            if answers.count >= 4096 { answers = [:] }
             if !isBusy { answers[question.arguments] = (text: result.text, at: runner.loop.now) }
         } else if asked == call {
             giveItTimeToEnd(line(question.arguments))

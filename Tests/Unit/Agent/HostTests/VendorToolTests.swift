@@ -97,7 +97,7 @@ struct VendorToolTests {
         #expect(late.map(\.kind) == [.timedOut] && node.calls.count == 3)
     }
 
-    @Test func `the optional npu-smi call with the oldest answer comes first`() throws {
+    @Test func `optional npu-smi calls take turns`() throws {
         let node = try PretendNode([:])
         let loop = try Loop()
         let tool = tool(loop, node)
