@@ -163,11 +163,21 @@ struct LaunchRules: Rules {
     /// A new store also waits until no process of a group that used the old one is left.
     private func store(of group: Assignment) -> GroupWait? {
         if let wait = state.awaitedStore(of: group) { return wait }
+        if state.sharesStore, let owner = group.storeOwner.flatMap(state.current(of:)), mayBeLost(owner) {
+            return .store(owner: owner.name, isStopped: false)
+        }
         for sharer in state.sharers(ofStoreIn: group.name) {
             let hasRetiredInstance = state.retired.contains { $0.name == sharer }
             if hasRetiredInstance || !seen[sharer].leftovers.isEmpty { return .storeSharer(sharer) }
         }
         return nil
+    }
+
+    /// Whether an instance waits for a silent host. It ends unless that host returns in time.
+    private func mayBeLost(_ instance: Instance) -> Bool {
+        // No time passes in a preview, so this wait would never end there.
+        guard !seen.isPreview, seen[instance].verdict.answers != .yes else { return false }
+        return instance.nodes.contains { seen.absences[$0]?.hostAnswers == false }
     }
 
     /// A router waits until one group of every role serves. Before that it could only answer with errors.
