@@ -1,7 +1,6 @@
 // Continuing to read a log from the last position, across log rotations.
 
 import EventLoop
-import Glibc
 import Testing
 
 @testable import Engines
@@ -69,9 +68,7 @@ extension EnginesTests {
                 log.write(Array("a\n".utf8))
                 #expect(try read(&cursor) == "a\n")
                 // A test cannot choose an inode number, so it gives the same file another content.
-                let descriptor = open(EngineLog.file(0, in: directory), O_WRONLY | O_TRUNC)
-                defer { close(descriptor) }
-                try #require(write(descriptor, text, text.utf8.count) == text.utf8.count)
+                try OpenFile(EngineLog.file(0, in: directory), .replace).write(Array(text.utf8))
                 #expect(try read(&cursor) == text)
             }
         }
