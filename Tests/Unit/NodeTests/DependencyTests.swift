@@ -17,7 +17,7 @@ import WireProtocol
     }
 
     /// The time from the end of a group's first generation to the launch of its second.
-    private func backoff(_ cluster: Cluster, _ group: String) throws -> Duration {
+    private func gap(_ cluster: Cluster, _ group: String) throws -> Duration {
         let events = try events(cluster, of: group)
         let ended = try #require(events.first { $0.kind == .ended })
         let launched = try #require(events.first { $0.kind == .launched && $0.generation == Generation(2) })
@@ -103,7 +103,7 @@ import WireProtocol
         }
         cluster.wait(.seconds(60)) { (try? $0.group("prefill-1", by: 0).generation) == 2 }
         // Two heartbeats of five seconds, and half of another one.
-        #expect(try backoff(cluster, "prefill-1") >= .milliseconds(12_500))
+        #expect(try gap(cluster, "prefill-1") >= .milliseconds(12_500))
         cluster.settle()
     }
 
@@ -116,7 +116,7 @@ import WireProtocol
         try cluster.killShard("prefill-0", rank: 0)
         cluster.wait(.seconds(60)) { (try? $0.group("prefill-0", by: 0).generation) == 2 }
         cluster.settle()
-        #expect(try backoff(cluster, "prefill-0") < .milliseconds(12_500))
+        #expect(try gap(cluster, "prefill-0") < .milliseconds(12_500))
     }
 
     @Test func `groups are launched after their separate transfer store serves`() throws {
