@@ -52,8 +52,8 @@ public enum GroupWait: Codable, Hashable, Sendable {
     case unplaced(PlanFailure, [RejectedSpare])
     /// Decode groups notice the end of a prefill group only after this time.
     case decodeTimeout(Duration)
-    /// The transfer store must run first.
-    case store(owner: GroupName, isStopped: Bool)
+    /// The transfer store must run first. With `silentNode`, its owner was launched, and waits for that node.
+    case store(owner: GroupName, isStopped: Bool, silentNode: NodeID? = nil)
     /// This group still uses the old transfer store.
     case storeSharer(GroupName)
     /// The router needs a serving group of this role.

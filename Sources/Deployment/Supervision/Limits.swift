@@ -107,7 +107,7 @@ extension Limits {
         case .steadiness: .after(timing.returnHold, then: .proceed)
         case .router: .after(timing.obstacleLimit, then: .proceed)
         case .gateFinding: .after(gate, then: .replaceLaunch)
-        case .interruption, .spare, .unplaced, .store(_, isStopped: true), .lostLaunch(_, _, .startOrder):
+        case .interruption, .spare, .unplaced, .store(_, isStopped: true, _), .lostLaunch(_, _, .startOrder):
             .needsOperator
         case .lostLaunch: .after(Self.adoption, then: .proceed)
         case .examination, .admission, .store, .storeSharer, .role, .turn, .service, .lent: .inherited

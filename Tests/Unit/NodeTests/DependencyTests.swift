@@ -93,6 +93,31 @@ import WireProtocol
         cluster.settle()
     }
 
+    /// The pause keeps the owner from ending, as a long patience does.
+    @Test(arguments: [true, false])
+    func `a launch waits for a node of the store's owner only while its host is silent`(isHostSilent: Bool) throws {
+        var cluster = try Cluster(.twoPrefills, nodes: 7) { $0.sharesStore() }
+        cluster.settleAndRest()
+        let node = try cluster.nodes(of: "prefill-0")[0]
+        let asked = try cluster.nodes(of: "decode-0")[0]
+        #expect(try cluster.ask(asked, .propose(.pause(for: nil))).isAccepted)
+        #expect(try cluster.ask(asked, .propose(.stop(GroupName("decode-0")))).isAccepted)
+        if isHostSilent { cluster.simulation.crashHost(node) } else { cluster.simulation.crashAgent(node) }
+        cluster.pass(.seconds(20))
+
+        let order = Order.start(GroupName("decode-0"))
+        let preview = try cluster.preview([order], at: asked)
+        #expect(preview.loads == 1, "\(preview)")
+        #expect(try cluster.ask(asked, .propose(order)).isAccepted)
+        cluster.pass(.seconds(40))
+        let decode = try cluster.group("decode-0", by: asked)
+        #expect(decode.generation == (isHostSilent ? 1 : 2), "\(cluster.story)")
+        #expect(decode.why.contains("\(cluster.name(node)) does not answer") == isHostSilent, "\(decode.why)")
+
+        #expect(try cluster.ask(asked, .propose(.resume)).isAccepted)
+        cluster.wait(.seconds(90)) { (try? $0.group("decode-0", by: asked).generation) == 2 }
+    }
+
     @Test func `a prefill group restarts only after decode has noticed its failure`() throws {
         var cluster = try Cluster(.twoPrefills, nodes: 6) { $0.sharesStore() }
         cluster.settle()

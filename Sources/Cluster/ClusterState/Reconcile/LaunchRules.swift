@@ -163,8 +163,9 @@ struct LaunchRules: Rules {
     /// A new store also waits until no process of a group that used the old one is left.
     private func store(of group: Assignment) -> GroupWait? {
         if let wait = state.awaitedStore(of: group) { return wait }
-        if state.sharesStore, let owner = group.storeOwner.flatMap(state.current(of:)), mayBeLost(owner) {
-            return .store(owner: owner.name, isStopped: false)
+        if state.sharesStore, let owner = group.storeOwner.flatMap(state.current(of:)), let node = silentNode(of: owner)
+        {
+            return .store(owner: owner.name, isStopped: false, silentNode: node)
         }
         for sharer in state.sharers(ofStoreIn: group.name) {
             let hasRetiredInstance = state.retired.contains { $0.name == sharer }
@@ -173,11 +174,11 @@ struct LaunchRules: Rules {
         return nil
     }
 
-    /// Whether an instance waits for a silent host. It ends unless that host returns in time.
-    private func mayBeLost(_ instance: Instance) -> Bool {
+    /// The silent host that an instance waits for. The instance ends unless that host returns in time.
+    private func silentNode(of instance: Instance) -> NodeID? {
         // No time passes in a preview, so this wait would never end there.
-        guard !seen.isPreview, seen[instance].verdict.answers != .yes else { return false }
-        return instance.nodes.contains { seen.absences[$0]?.hostAnswers == false }
+        guard !seen.isPreview, seen[instance].verdict.answers != .yes else { return nil }
+        return instance.nodes.first { seen.absences[$0]?.hostAnswers == false }
     }
 
     /// A router waits until one group of every role serves. Before that it could only answer with errors.

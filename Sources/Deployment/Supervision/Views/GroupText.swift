@@ -102,7 +102,8 @@ extension GroupWait {
             "for nodes: \(failure.fact); " + (nodes.isEmpty ? failure.remedy : nodes.text)
         case .decodeTimeout(let time):
             "until decode has noticed that the previous generation is gone, " + "\(time.wholeSeconds) after its end"
-        case .store(let owner, let isStopped):
+        case .store(_, _, let node?): "for the transfer store, which may be lost, because \(node) does not answer"
+        case .store(let owner, let isStopped, nil):
             (owner.isStore
                 ? "for the transfer store"
                 : "for \(owner) to start first, because MemFabric may need its transfer store")

@@ -220,6 +220,10 @@ private let waits: [(GroupWait, String)] = [
         """
     ),
     (.store(owner: GroupName("store"), isStopped: false), "for the transfer store"),
+    (
+        .store(owner: prefill, isStopped: false, silentNode: NodeID("node-1")),
+        "for the transfer store, which may be lost, because node-1 does not answer"
+    ),
     (.storeSharer(decode), "for decode-0 to end, which shares its transfer store"),
     (.role(.prefill), "for a prefill group that serves"),
     (.examination(isRepeated: false), "for its nodes to be examined"),
