@@ -227,6 +227,33 @@ import Testing
             wait?.condition == .failed && wait?.reason == .gaveUp(.cannotHeal, lastEnd: cause.reason) && dueIn == nil)
     }
 
+    enum LastRank: CaseIterable { case ends, isLost, stays }
+
+    /// A new leader has no report of the node, and an old one has a report in which the rank runs.
+    @Test(arguments: LastRank.allCases, [true, false])
+    mutating func `a used budget begins a fallback, unless a node was lost`(rank: LastRank, isLeaderNew: Bool) throws {
+        var deployment = try #require(state.deployment)
+        deployment.fallbacks = [try #require(Layout(shape: "mixed", nodes: 2).world().state.deployment).profile]
+        deployment.policy.timing.restartBudget = 1
+        state.take(.apply(deployment))
+        state.notePresence(joined: [Self.last], Fixture.stamp)
+        #expect(wait() == nil)
+
+        state.end("decode-0")
+        if isLeaderNew { seen.unreported = [Self.last] } else { facts.leftovers = [Self.leftover] }
+        #expect(wait() != nil && !state.isFallback)
+
+        var now = Fixture.stamp
+        if rank == .isLost { state.notePresence(lost: [Self.last], now) }
+        if rank == .stays {
+            now = Stamp(now.wall, time: now.time + deployment.policy.timing.stableView)
+        } else {
+            (seen.unreported, facts.leftovers) = ([], [])
+        }
+        var reconciler = Reconciler()
+        #expect(reconciler.reconcile(state, seen, at: now).next?.isFallback == (rank != .isLost))
+    }
+
     @Test mutating func `a generation that has been healthy long enough clears the failure count`() {
         state.end("decode-0")
         state.launch("decode-0")
