@@ -13,6 +13,9 @@ struct Rollback: Rules {
 
     private typealias Evidence = (id: InstanceID, reason: EndReason)
 
+    /// So many failures in a row may have another cause than the change.
+    private var excuseLimit: Int { max(timing.restartBudget, Limits.failuresOnSameNodes) }
+
     /// Marks the revision in force as proven, and later as good.
     func promote(_ next: inout ReplicatedState) {
         let last = state.revisions.count - 1
@@ -46,7 +49,7 @@ struct Rollback: Rules {
     func excuseFailures(_ next: inout ReplicatedState) {
         for record in state.groups where record.ends.trialFailures > 0 {
             // The change itself may end the agents, for example by using all memory.
-            guard record.failures <= max(timing.restartBudget, Limits.failuresOnSameNodes) else { continue }
+            guard record.failures <= excuseLimit else { continue }
             for needed in state.instances where needed.name == record.name || needed.isPartner(of: record.name) {
                 let margin = state.limits(of: needed.name).consequences
                 for absence in needed.nodes.compactMap({ seen.absences[$0] }) {
@@ -85,7 +88,10 @@ struct Rollback: Rules {
         else { return nil }
         // The node may still go out of reach, so such an exit counts only when another failure has followed.
         let failures = record.ends.trialFailures - (cause.reason.mayBeShutdown ? 1 : 0)
-        return record.isGivenUp || failures >= attempts ? (record.id, cause.reason) : nil
+        // The group forgets its failures when its old instance is reinstated, so the successors are counted too.
+        let old = state.servingPredecessor(of: group.name) ?? failed
+        let hasTriedEnough = failed.generation.value > old.generation.value + UInt64(excuseLimit)
+        return record.isGivenUp || failures >= attempts || hasTriedEnough ? (record.id, cause.reason) : nil
     }
 
     /// How many failures of a group condemn the change. Nil if the group has a fault of its own.

@@ -120,6 +120,22 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         #expect(least == 3 && world.client.servingGroups(of: .prefill, in: world) == 4, "\(world.story)")
     }
 
+    /// Each such successor uses the rank limit of prefill, so the old decode group returns before the next one.
+    @Test func `a change ends if each successor is stopped after its load`() throws {
+        var world = try serving("1P1D", nodes: 6, memfabric: "1.3.0")
+        let good = world.state.deployment
+        world.give(try #require(Change.wrongAnswers.order(in: world, careful)))
+        for _ in 0..<400 {
+            world.run(for: .seconds(20))
+            if let successor = world.state.current(of: Role.decode.group(0)), successor.stage == .testing {
+                world.inject(.kill(successor.nodes[1]))
+                world.engines[successor.id]?.exit = .signal(15)
+            }
+        }
+        let isRolledBack = world.state.deployment == good
+        #expect(isRolledBack && world.client.isServed, "\(world.story)")
+    }
+
     // MARK: - Months
 
     @Test(arguments: 1...140 as ClosedRange<UInt64>)
