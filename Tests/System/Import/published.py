@@ -1,10 +1,10 @@
 """Imports published deployments, renders each profile, and compares it with the publication.
 
-    published.py PROGRAM DIRECTORY
+    published.py PROGRAM DIRECTORY [STEP]
 
 DIRECTORY/seed has the page with the nine deployments of GLM-5.1. Each must render as its built-in profile does.
 DIRECTORY/recipes/recipes.jsonl has what other recipes start on each node. Each is written as a script in the manner of
-the pages, and must start the same again.
+the pages, and must start the same again. With a STEP of 7, only every seventh deployment is imported.
 """
 
 import json
@@ -16,6 +16,7 @@ import sys
 import tempfile
 
 PROGRAM, DIRECTORY = sys.argv[1], pathlib.Path(sys.argv[2])
+STEP = int(sys.argv[3]) if len(sys.argv) > 3 else 1
 
 
 def run(*words):
@@ -87,6 +88,7 @@ with tempfile.TemporaryDirectory() as work:
              for page in (DIRECTORY / "seed").iterdir() for number in range(1, 10)]
     cases += [(record["heading"], recipe, record)
               for record in map(json.loads, open(DIRECTORY / "recipes/recipes.jsonl"))]
+    cases = cases[::STEP]
     wrong = 0
     for title, check, *arguments in cases:
         try:
