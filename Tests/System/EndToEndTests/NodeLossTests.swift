@@ -69,8 +69,10 @@ extension EndToEnd {
                 for _ in 0..<9 { answers.insert(cluster.complete(waiting)) }
                 #expect(answers == Set(known.all))
                 let moved = [name] + (before.router?.ranks[0].node == lost.name ? ["router"] : [])
-                for launch in before.launches where !moved.contains(launch.group) {
-                    #expect(waiting.launches.contains(launch), "\(launch)")
+                let kept = before.launches.filter { !moved.contains($0.group) }
+                // The lost node may have led. A new leader knows a process only after the report of its node.
+                try cluster.wait(for: "the same processes in all other groups") {
+                    kept.allSatisfy($0.launches.contains)
                 }
             }
         }
