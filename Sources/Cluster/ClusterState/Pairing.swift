@@ -117,12 +117,22 @@ extension ReplicatedState {
     /// only a prefill group that has met decode ranks which are gone.
     func rankLimit(of prefill: Instance, meeting decodes: [Instance]) -> EndReason? {
         guard let rule = prefill.pairing.rule, let limit = rule.decodeRankLimit else { return nil }
-        let serving = instances.filter { $0.role == .decode && $0.takesPartInTransfers }
         let met = prefill.pairing.decodeRanks
-        let hasMetEndedRanks = met > serving.map(deviceCount).reduce(0, +)
+        let hasMetEndedRanks = met > servingDecodeRanks
         guard hasMetEndedRanks else { return nil }
         let exceedsLimit = met + decodes.map(deviceCount).reduce(0, +) > limit
         return exceedsLimit ? rule.rankLimitReason : nil
+    }
+
+    /// Whether even a new prefill group could not meet both a decode instance and its successor, with all others.
+    /// A cluster that already serves above the limit does not have it.
+    func exceedsRankLimitWithSuccessor(_ old: Instance) -> Bool {
+        guard old.role == .decode, !isObsolete(old), let limit = old.pairing.rule?.decodeRankLimit else { return false }
+        return servingDecodeRanks <= limit && servingDecodeRanks + deviceCount(of: old) > limit
+    }
+
+    private var servingDecodeRanks: Int {
+        instances.filter { $0.role == .decode && $0.takesPartInTransfers }.map(deviceCount).reduce(0, +)
     }
 
     /// The prefill groups can stay if the decode instance that they must not meet was given up.

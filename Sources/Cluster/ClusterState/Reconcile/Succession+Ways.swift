@@ -130,6 +130,9 @@ extension Succession {
     }
 
     private func room(for step: [Retirement]) -> Room {
+        guard !step.compactMap({ state.instance($0.id) }).contains(where: state.exceedsRankLimitWithSuccessor) else {
+            return .lacking
+        }
         let plan = plan(after: step)
         let placesAll = step.allSatisfy { plan.group($0.id.group) != nil }
         guard placesAll else { return .lacking }

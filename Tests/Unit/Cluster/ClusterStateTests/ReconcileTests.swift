@@ -13,6 +13,8 @@ import Testing
 
 let chosenCase = getenv("GLM_TEST_CASE").map { String(cString: $0) }
 private let careful = Strategy(mayInterrupt: false)
+/// Its decode groups have as many ranks as a prefill group can meet.
+private let twoDecodes = Layout(shape: "1P1D", nodes: 8, groups: [.decode: 2, .router: 2])
 
 /// `Tests/run world` sets `1/2` and `2/2` for two processes that run all cases.
 private let part = getenv("GLM_TEST_PART").map { String(cString: $0).split(separator: "/").compactMap { UInt64($0) } }
@@ -88,7 +90,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
     }
 
     /// The preview and the leader call the same function, so they agree as long as nothing fails.
-    @Test(arguments: Layout.all, Change.allCases.filter(\.canServe))
+    @Test(arguments: Layout.all + [twoDecodes], Change.allCases.filter(\.canServe))
     func `an order costs the loads that its preview shows`(layout: Layout, change: Change) throws {
         var world = try layout.world()
         guard let order = change.order(in: world, Strategy()) else { return }
@@ -118,22 +120,6 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         }
         check(world)
         #expect(least == 3 && world.client.servingGroups(of: .prefill, in: world) == 4, "\(world.story)")
-    }
-
-    /// Each such successor uses the rank limit of prefill, so the old decode group returns before the next one.
-    @Test func `a change ends if each successor is stopped after its load`() throws {
-        var world = try serving("1P1D", nodes: 6, memfabric: "1.3.0")
-        let good = world.state.deployment
-        world.give(try #require(Change.wrongAnswers.order(in: world, careful)))
-        for _ in 0..<400 {
-            world.run(for: .seconds(20))
-            if let successor = world.state.current(of: Role.decode.group(0)), successor.stage == .testing {
-                world.inject(.kill(successor.nodes[1]))
-                world.engines[successor.id]?.exit = .signal(15)
-            }
-        }
-        let isRolledBack = world.state.deployment == good
-        #expect(isRolledBack && world.client.isServed, "\(world.story)")
     }
 
     // MARK: - Months
