@@ -20,6 +20,9 @@ extension ReplicatedState {
     /// Whether a launch of the group has failed under the revision in force, and none has served steadily since.
     func hasFailed(_ group: GroupName) -> Bool { record(of: group).ends.hasFailure(ofRevision: revision) }
 
+    /// Whether a new revision has failed to replace an instance. Its own service says nothing about those failures.
+    func hasFailedSuccessor(_ old: Instance) -> Bool { old.revision != revision && hasFailed(old.name) }
+
     /// Only two things are ever given up: a launch that has never served, and the order to replace an instance that
     /// still serves.
     func mayGiveUp(_ group: GroupName) -> Bool {

@@ -183,8 +183,9 @@ extension ReplicatedState {
                 taint(node, .order(.cordon, Strategy()), at: stamp.time)
             }
         }
+        if !hasFailedSuccessor(old) { update(old.name) { $0.ends.forgive() } }
         update(old.name) {
-            $0.revive()
+            $0.isGivenUp = false
             $0.generation = old.generation
             $0.lastEnd = nil
             $0.needsTest = false

@@ -29,7 +29,9 @@ struct HealthRules: Rules {
 
     /// Whether an instance has served for so long that the earlier failures of its group no longer count.
     private func hasSettled(_ instance: Instance) -> Bool {
-        guard let steadyFor = seen[instance].verdict.steadyFor else { return false }
+        guard let steadyFor = seen[instance].verdict.steadyFor, !state.hasFailedSuccessor(instance) else {
+            return false
+        }
         guard hasFailuresToForget(instance), hasAnswered(instance), seen[instance].badTime.time == .zero else {
             return false
         }

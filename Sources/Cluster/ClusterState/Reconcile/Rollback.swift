@@ -13,9 +13,6 @@ struct Rollback: Rules {
 
     private typealias Evidence = (id: InstanceID, reason: EndReason)
 
-    /// So many failures in a row may have another cause than the change.
-    private var excuseLimit: Int { max(timing.restartBudget, Limits.failuresOnSameNodes) }
-
     /// Marks the revision in force as proven, and later as good.
     func promote(_ next: inout ReplicatedState) {
         let last = state.revisions.count - 1
@@ -49,10 +46,13 @@ struct Rollback: Rules {
     func excuseFailures(_ next: inout ReplicatedState) {
         for record in state.groups where record.ends.trialFailures > 0 {
             // The change itself may end the agents, for example by using all memory.
-            guard record.failures <= excuseLimit else { continue }
+            guard record.failures <= max(timing.restartBudget, Limits.failuresOnSameNodes) else { continue }
             for needed in state.instances where needed.name == record.name || needed.isPartner(of: record.name) {
                 let margin = state.limits(of: needed.name).consequences
-                for absence in needed.nodes.compactMap({ seen.absences[$0] }) {
+                // A failed successor has no row after its predecessor is reinstated.
+                let failedOn = needed.name == record.name ? record.lastFailure?.cause.node : nil
+                for node in needed.nodes + [failedOn] {
+                    guard let node, let absence = seen.absences[node] else { continue }
                     let lostAt = stamp.time + (.zero - absence.duration)
                     next.update(record.name) { $0.ends.excuseFailures(within: margin, of: lostAt) }
                 }
@@ -83,15 +83,17 @@ struct Rollback: Rules {
     private func failure(of group: Assignment) -> Evidence? {
         let record = state.record(of: group.name)
         let mayBeDueToChange = record.ends.trialFailures > 0 || (record.isGivenUp && state.isOnTrial(group))
-        guard mayBeDueToChange, let cause = record.failureOfLatest?.cause, cause.isFailure,
+        guard mayBeDueToChange, let last = record.lastFailure else { return nil }
+        // A group whose old instance is reinstated would be given up only after its next retirement.
+        if last.generation > record.generation, state.restartRule(of: group.name).givesUp {
+            return (InstanceID(group.name, last.generation), last.cause.reason)
+        }
+        guard let cause = record.failureOfLatest?.cause, cause.isFailure,
             let failed = state.instance(record.id), let attempts = attempts(of: failed, after: cause)
         else { return nil }
         // The node may still go out of reach, so such an exit counts only when another failure has followed.
         let failures = record.ends.trialFailures - (cause.reason.mayBeShutdown ? 1 : 0)
-        // The group forgets its failures when its old instance is reinstated, so the successors are counted too.
-        let old = state.servingPredecessor(of: group.name) ?? failed
-        let hasTriedEnough = failed.generation.value > old.generation.value + UInt64(excuseLimit)
-        return record.isGivenUp || failures >= attempts || hasTriedEnough ? (record.id, cause.reason) : nil
+        return record.isGivenUp || failures >= attempts ? (record.id, cause.reason) : nil
     }
 
     /// How many failures of a group condemn the change. Nil if the group has a fault of its own.

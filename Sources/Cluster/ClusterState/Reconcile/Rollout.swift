@@ -188,7 +188,7 @@ struct Rollout: Rules {
     }
 
     private enum WithdrawalReason {
-        case successorInUse, groupUnwanted, orderedAtOnce, nodesNeeded
+        case successorInUse, groupUnwanted, orderedAtOnce, nodesNeeded, successorsFail
     }
 
     private func reasonToWithdraw(_ old: Instance) -> WithdrawalReason? {
@@ -198,7 +198,18 @@ struct Rollout: Rules {
         if !state.isWanted(old.name) { return .groupUnwanted }
         if old.retirement?.strategy.isAtOnce == true, !isTakenBack(old) { return .orderedAtOnce }
         if lacksNodesForService, !freesEnoughNodes(old) { return .nodesNeeded }
-        return nil
+        return hasSuccessorsThatFailBeside(old) ? .successorsFail : nil
+    }
+
+    /// Whether the revision works, but not on the spares. The next successor may then have the nodes of `old`.
+    private func hasSuccessorsThatFailBeside(_ old: Instance) -> Bool {
+        let record = state.record(of: old.name)
+        guard state.hasFailedSuccessor(old), record.failures >= timing.restartBudget else { return false }
+        guard !record.hasCurrent, state.pause == nil, !Succession(self).lacksConsent(toRetry: old) else { return false }
+        let worksInPeer = state.current.contains {
+            $0.role == old.role && $0.revision == state.revision && isInUse($0) && hasAnswered($0)
+        }
+        return worksInPeer && old.nodes.allSatisfy { state.cordon(of: $0) == nil }
     }
 
     /// Whether the newest test of a successor has no answer yet, as after a cut of the network.

@@ -1,0 +1,71 @@
+// A change whose successors fail while the old instance still serves.
+
+import Base
+import ClusterState
+import Planning
+import Profiles
+import Supervision
+import Testing
+@testable import Worlds
+
+@Suite struct FailingSuccessorTests {
+    /// A failed decode successor uses the rank limit of prefill here, so the old instance is reinstated each time.
+    private static let oneDecode = Layout(shape: "1P1D", nodes: 6)
+    private static let twoGroups = [
+        Layout(shape: "1P1D", nodes: 8, memfabric: "1.1.3", groups: [.decode: 2]),
+        Layout(shape: "mixed", nodes: 6, groups: [.mixed: 2, .router: 2]),
+    ]
+
+    /// Changes the last role, and runs to the end of the trial or for three hours. The first `stops` successors of the
+    /// last group get SIGTERM after their load, before they answer a test.
+    private func change(stops: Int, budget: Int = 5, in world: inout World) throws {
+        let group = try #require(world.state.plan?.groups.last { $0.role.isEngine }).name
+        var new = try #require(world.state.deployment)
+        new.profile.roles[new.profile.roles.count - 1].environment.append(NamedValue("CHANGED", "1"))
+        new.policy.timing.restartBudget = budget
+        world.give(.apply(new, Strategy(mayInterrupt: false)))
+        var stopped: Set<InstanceID> = []
+        for _ in 0..<180 where world.state.hasTrial {
+            if let new = world.state.current(of: group), new.isPending, var engine = world.engines[new.id],
+                stopped.count < stops, stopped.insert(new.id).inserted
+            {
+                let end = engine.loadedAt + .seconds(10)
+                engine.hang = engine.loadedAt..<end
+                engine.death = (end, new.nodes[stopped.count % new.nodes.count])
+                engine.exit = .signal(15)
+                world.engines[new.id] = engine
+            }
+            world.run(for: .seconds(60))
+        }
+        world.run(for: .seconds(1800))
+    }
+
+    @Test(arguments: twoGroups)
+    func `a change that works in one group ends its trial, although the other keeps failing`(layout: Layout) throws {
+        var world = try layout.world()
+        try change(stops: .max, in: &world)
+        let isRolledOut = world.state.running.allSatisfy { $0.revision == 2 } && !world.state.hasTrial
+        #expect(isRolledOut && world.client.isServed, "\(world.story)")
+    }
+
+    @Test(arguments: [1, 5])
+    func `a change is rolled back if each successor is stopped after its load`(budget: Int) throws {
+        var world = try Self.oneDecode.world()
+        let good = world.state.deployment
+        try change(stops: .max, budget: budget, in: &world)
+        let isRolledBack = world.state.deployment == good
+        #expect(isRolledBack && world.client.isServed, "\(world.story)")
+    }
+
+    @Test func `the failures of earlier changes do not roll back a good one`() throws {
+        var world = try Self.oneDecode.world()
+        let first = world.state.deployment
+        for _ in 0..<5 {
+            world.give(try #require(Change.brokenRole.order(in: world, Strategy(mayInterrupt: false))))
+            world.run(for: .seconds(1800))
+        }
+        try change(stops: 1, in: &world)
+        let isKept = world.state.deployment != first && !world.state.hasTrial
+        #expect(isKept, "\(world.story)")
+    }
+}
