@@ -7,7 +7,7 @@ import math
 from lab import LabError
 from lab.layouts import LAYOUTS
 
-FIGURES = ["silence", "harm", "untold", "alarm", "failed", "loads", "groups"]
+FIGURES = ["silence", "harm", "untold", "alarm", "down", "failed", "loads", "groups"]
 SETTINGS = ["layout", "spares", "tiny", "settings", "router", "scripts", "server", "engines", "users", "words", "pass",
             "token", "load", "steps", "known_failure"]
 # A problem is over if it has not been seen for so long.
@@ -61,5 +61,6 @@ def seen_by_client(chats, looks, begun, ended):
         "harm": math.inf if bad and ended - last_bad < CALM_SECONDS else last_bad - begun,
         "untold": longest(looks, lambda at, ready, _: ready and at >= begun and is_harmed(at)),
         "alarm": longest(looks, lambda _, ready, serving: not (ready and serving)),
+        "down": longest(looks, lambda _, __, serving: serving is False),
         "failed": len(bad)}
     return {name: round(value, 1) for name, value in figures.items()}

@@ -37,11 +37,11 @@ class Judge(unittest.TestCase):
 
     def test_an_outage_that_the_status_tells_late(self):
         self.assertEqual(figures(range(10, 50), range(30, 55)),
-                         {"silence": 41, "harm": 39, "untold": 20, "alarm": 25, "failed": 40})
+                         {"silence": 41, "harm": 39, "untold": 20, "alarm": 25, "down": 25, "failed": 40})
 
     def test_every_second_chat_fails_without_end(self):
         self.assertEqual(figures(range(10, 100, 2)),
-                         {"silence": 2, "harm": math.inf, "untold": 89, "alarm": 0, "failed": 45})
+                         {"silence": 2, "harm": math.inf, "untold": 89, "alarm": 0, "down": 0, "failed": 45})
 
     def test_one_look_is_a_false_alarm(self):
         self.assertEqual(missed(figures(told=[40]), {"harm": 0, "untold": 0, "alarm": 0}), ["alarm"])
