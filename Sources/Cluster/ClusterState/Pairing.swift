@@ -118,7 +118,7 @@ extension ReplicatedState {
     func rankLimit(of prefill: Instance, meeting decodes: [Instance]) -> EndReason? {
         guard let rule = prefill.pairing.rule, let limit = rule.decodeRankLimit else { return nil }
         let met = prefill.pairing.decodeRanks
-        let hasMetEndedRanks = met > servingDecodeRanks
+        let hasMetEndedRanks = met > decodeRanks(where: \.takesPartInTransfers)
         guard hasMetEndedRanks else { return nil }
         let exceedsLimit = met + decodes.map(deviceCount).reduce(0, +) > limit
         return exceedsLimit ? rule.rankLimitReason : nil
@@ -128,11 +128,14 @@ extension ReplicatedState {
     /// A cluster that already serves above the limit does not have it.
     func exceedsRankLimitWithSuccessor(_ old: Instance) -> Bool {
         guard old.role == .decode, !isObsolete(old), let limit = old.pairing.rule?.decodeRankLimit else { return false }
-        return servingDecodeRanks <= limit && servingDecodeRanks + deviceCount(of: old) > limit
+        guard let role = deployment?.profile.role(.decode) else { return false }
+        let ranks = decodeRanks { $0.isRunning && $0.stage != .withdrawn }
+        let successorRanks = role.nodes * role.devices.devices(ofGroup: old.assignment.index).count
+        return ranks <= limit && ranks + successorRanks > limit
     }
 
-    private var servingDecodeRanks: Int {
-        instances.filter { $0.role == .decode && $0.takesPartInTransfers }.map(deviceCount).reduce(0, +)
+    private func decodeRanks(where isSelected: (Instance) -> Bool) -> Int {
+        instances.filter { $0.role == .decode && isSelected($0) }.map(deviceCount).reduce(0, +)
     }
 
     /// The prefill groups can stay if the decode instance that they must not meet was given up.

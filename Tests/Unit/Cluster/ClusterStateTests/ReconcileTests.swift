@@ -122,6 +122,18 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         #expect(least == 3 && world.client.servingGroups(of: .prefill, in: world) == 4, "\(world.story)")
     }
 
+    @Test func `a larger decode group does not load beside its predecessor if prefill cannot meet both`() throws {
+        var world = try serving("1P1D", nodes: 8, memfabric: "1.3.0")
+        var new = try #require(world.state.deployment)
+        new.profile.roles[1].nodes = 4
+        world.client.acceptsInterruption = true
+        world.give(.apply(new, Strategy()))
+        world.run(for: .seconds(7200))
+        check(world)
+        let nodes = world.state.current(of: Role.decode.group(0))?.nodes.count
+        #expect(world.client.isServed && nodes == 4, "\(world.story)")
+    }
+
     // MARK: - Months
 
     @Test(arguments: 1...140 as ClosedRange<UInt64>)
