@@ -176,8 +176,9 @@ struct Rollout: Rules {
             if !old.isRunning, seen[old].isGone { next.forget(old) }
             if isNeededAgain(old) { next.admit(old.id, stamp) }
             guard old.takesTraffic else { continue }
-            if reasonToWithdraw(old) != nil {
+            if let reason = reasonToWithdraw(old) {
                 next.withdraw(old.id, stamp)
+                if reason == .successorsFail { suspectNodesOfSuccessor(of: old, &next) }
             } else if let reason = reasonToReinstate(old, in: next) {
                 // After a lost node, the order goes on. After a failure, each retry could cost a prefill group.
                 let hasFailed = state.record(of: old.name).failures > 0
@@ -210,6 +211,13 @@ struct Rollout: Rules {
             $0.role == old.role && $0.revision == state.revision && isInUse($0) && hasAnswered($0)
         }
         return worksInPeer && old.nodes.allSatisfy { state.cordon(of: $0) == nil }
+    }
+
+    /// The logs may name no node. The group would then stay on the nodes on which it keeps failing.
+    private func suspectNodesOfSuccessor(of old: Instance, _ next: inout ReplicatedState) {
+        let nodes = state.latest(of: old.name)?.nodes ?? []
+        guard !state.suspicion(at: stamp.time).suspects.contains(where: nodes.contains) else { return }
+        for _ in 1...Suspicion.threshold { next.recordObstacle(to: old.name, among: nodes, at: stamp.time) }
     }
 
     /// Whether the newest test of a successor has no answer yet, as after a cut of the network.

@@ -48,6 +48,25 @@ import Testing
         #expect(isRolledOut && world.client.isServed, "\(world.story)")
     }
 
+    @Test(arguments: twoGroups)
+    func `a group leaves the spares on which its successors fail, although no log names a node`(layout: Layout) throws {
+        var world = try layout.world()
+        let spares = try #require(world.state.plan).spares
+        world.give(try #require(Change.lastRole.order(in: world, Strategy(mayInterrupt: false))))
+        var badNodes: [NodeID] = []
+        for _ in 0..<180 {
+            // The first group has left its nodes for the spares. The second one finds only those nodes free.
+            for (id, engine) in world.engines where engine.role.isEngine && engine.loadedAt > world.now {
+                if badNodes.isEmpty, !engine.nodes.contains(where: spares.contains) { badNodes = engine.nodes }
+                guard engine.nodes.contains(where: badNodes.contains) else { continue }
+                world.engines[id]?.death = (engine.startedAt + .seconds(90), nil)
+            }
+            world.run(for: .seconds(60))
+        }
+        let isWhole = world.state.plan?.names.allSatisfy { world.state.current(of: $0)?.takesTraffic == true }
+        #expect(!badNodes.isEmpty && isWhole == true && !world.state.hasTrial, "\(world.story)")
+    }
+
     @Test(arguments: [1, 5])
     func `a change is rolled back if each successor is stopped after its load`(budget: Int) throws {
         var world = try Self.oneDecode.world()
