@@ -107,31 +107,37 @@ extension ReplicatedState {
 
     /// Sets `isAtRankLimit` of the prefill instances that must not meet this decode instance.
     private mutating func markPrefillGroupsAtTheirLimit(for decode: Instance) {
-        let loading = running.filter { $0.role == .decode && !$0.hasLoaded }
+        let loading = decodeRanks { $0.isRunning && !$0.hasLoaded }
         for prefill in partners(of: decode) where rankLimit(of: prefill, meeting: loading) != nil {
             update(prefill.id) { $0.pairing.isAtRankLimit = true }
         }
     }
 
-    /// Why a prefill instance cannot meet the ranks of these decode groups in addition. Nil if it can. A restart helps
-    /// only a prefill group that has met decode ranks which are gone.
-    func rankLimit(of prefill: Instance, meeting decodes: [Instance]) -> EndReason? {
+    /// Why a prefill instance cannot meet so many more decode ranks. Nil if it can. A restart helps only a prefill
+    /// group that has met decode ranks which are gone.
+    func rankLimit(of prefill: Instance, meeting ranks: Int) -> EndReason? {
         guard let rule = prefill.pairing.rule, let limit = rule.decodeRankLimit else { return nil }
         let met = prefill.pairing.decodeRanks
         let hasMetEndedRanks = met > decodeRanks(where: \.takesPartInTransfers)
-        guard hasMetEndedRanks else { return nil }
-        let exceedsLimit = met + decodes.map(deviceCount).reduce(0, +) > limit
-        return exceedsLimit ? rule.rankLimitReason : nil
+        return hasMetEndedRanks && met + ranks > limit ? rule.rankLimitReason : nil
     }
 
     /// Whether even a new prefill group could not meet both a decode instance and its successor, with all others.
     /// A cluster that already serves above the limit does not have it.
     func exceedsRankLimitWithSuccessor(_ old: Instance) -> Bool {
         guard old.role == .decode, !isObsolete(old), let limit = old.pairing.rule?.decodeRankLimit else { return false }
-        guard let role = deployment?.profile.role(.decode) else { return false }
-        let ranks = decodeRanks { $0.isRunning && $0.stage != .withdrawn }
-        let successorRanks = role.nodes * role.devices.devices(ofGroup: old.assignment.index).count
-        return ranks <= limit && ranks + successorRanks > limit
+        guard decodeRanks(where: \.takesPartInTransfers) <= limit else { return false }
+        let awaited = (plan?.groups ?? []).filter {
+            $0.role == .decode && isWanted($0.name) && current(of: $0.name) == nil
+        }
+        let newRanks = (awaited + [old.assignment]).map(ranksOfNextLaunch).reduce(0, +)
+        return decodeRanks { $0.isRunning && $0.stage != .withdrawn } + newRanks > limit
+    }
+
+    /// The revision in force may give a group another size than it has.
+    func ranksOfNextLaunch(of group: Assignment) -> Int {
+        guard let role = deployment?.profile.role(group.role) else { return 0 }
+        return role.nodes * role.devices.devices(ofGroup: group.index).count
     }
 
     private func decodeRanks(where isSelected: (Instance) -> Bool) -> Int {

@@ -268,7 +268,7 @@ public struct SchedulerInput: Sendable {
         guard prefill.pairing.decodeRanks > 0, let decode = state.latest(of: Role.decode.group(0)) else {
             return false
         }
-        return state.rankLimit(of: prefill, meeting: [decode]) != nil
+        return state.rankLimit(of: prefill, meeting: state.ranksOfNextLaunch(of: decode.assignment)) != nil
     }
 
     // MARK: - Groups without nodes

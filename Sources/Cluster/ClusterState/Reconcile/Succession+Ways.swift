@@ -71,7 +71,8 @@ extension Succession {
     private func prefillStep(before decode: Outdated) -> Way? {
         guard decode.instance.role == .decode else { return nil }
         let prefills = state.current.filter { $0.takesTraffic && $0.role == .prefill }
-        let limits = prefills.compactMap { state.rankLimit(of: $0, meeting: [decode.instance]) }
+        let ranks = state.ranksOfNextLaunch(of: decode.instance.assignment)
+        let limits = prefills.compactMap { state.rankLimit(of: $0, meeting: ranks) }
         let areAllAtLimit = limits.count == prefills.count
         guard areAllAtLimit, let first = prefills.first else { return nil }
         let strategy = decode.replacement.strategy
@@ -93,7 +94,8 @@ extension Succession {
         let prefills = state.current.filter {
             $0.takesTraffic && $0.role == .prefill && state.plan?.group($0.name) != nil
         }
-        guard prefills.count == 1, let limit = state.rankLimit(of: prefills[0], meeting: [decode]) else { return false }
+        let ranks = state.ranksOfNextLaunch(of: decode.assignment)
+        guard prefills.count == 1, let limit = state.rankLimit(of: prefills[0], meeting: ranks) else { return false }
         let prefill: Outdated = (prefills[0], Replacement(limit))
         return room(for: [Retirement(prefill, keepsTraffic: true)]) == .lacking
     }

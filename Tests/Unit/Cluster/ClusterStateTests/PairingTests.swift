@@ -1,7 +1,7 @@
 // Tests which groups must restart with another one, for each behaviour of MemFabric.
 
 import Base
-import ClusterState
+@testable import ClusterState
 import Planning
 import Profiles
 import Supervision
@@ -55,5 +55,23 @@ import Testing
         cluster.restart("prefill-1")
         cluster.restart("decode-0")
         #expect(cluster.names(where: \.pairing.isAtRankLimit) == ending)
+    }
+
+    @Test(arguments: [
+        (1, 0, 0, false), (2, 0, 0, true), (1, 1, 0, true), (1, 2, 0, true), (1, 0, 1, true), (3, 0, 0, false),
+    ])
+    func `a decode successor must fit the limit with all other groups, unless the serving ones exceed it`(
+        serving: Int, loading: Int, down: Int, exceedsLimit: Bool
+    ) throws {
+        let profile = try ProfileCatalog.profile(named: "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms")
+            .scaled(to: [.decode: serving + loading + down])
+        var state = ReplicatedState()
+        state.seed(
+            Deployment(profile: profile, modelPath: "/m", engine: .sglang), from: NodeID("node-1"), Fixture.stamp)
+        state.replan(try profile.plan(on: Fixture.nodes.prefix(8).map { $0.candidate() }), Fixture.stamp)
+        for index in 0..<serving + loading { state.launch("decode-\(index)", memfabric: "1.3.0") }
+        for index in 0..<serving { state.load("decode-\(index)") }
+        let old = try #require(state.current(of: GroupName("decode-0")))
+        #expect(state.exceedsRankLimitWithSuccessor(old) == exceedsLimit)
     }
 }

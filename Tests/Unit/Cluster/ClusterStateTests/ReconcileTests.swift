@@ -134,6 +134,26 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         #expect(world.client.isServed && nodes == 4, "\(world.story)")
     }
 
+    @Test func `a larger decode group does not end the only prefill group without consent`() throws {
+        var world = try serving("1P1D", nodes: 5, memfabric: "1.3.0")
+        var new = try #require(world.state.deployment)
+        // A fresh prefill group meets 16 ranks three times, so it has room for 16 more, but not for 32.
+        new.profile.roles[1].nodes = 1
+        let restart = Order.restart(Role.decode.group(0), careful)
+        world.client.acceptsInterruption = true
+        for order in [.apply(new, Strategy()), .restart(Role.prefill.group(0), Strategy()), restart, restart] {
+            world.give(order)
+            world.run(for: .seconds(3600))
+        }
+        let prefill = try #require(world.state.current(of: Role.prefill.group(0)))
+        try #require(prefill.pairing.decodeRanks == 48)
+        new.profile.roles[1].nodes = 2
+        world.client.acceptsInterruption = false
+        world.give(.apply(new, careful))
+        world.run(for: .seconds(7200))
+        check(world)
+    }
+
     // MARK: - Months
 
     @Test(arguments: 1...140 as ClosedRange<UInt64>)
