@@ -94,6 +94,13 @@ extension ReplicatedState {
         changeEnds(of: group, at: time) { $0.add(end) }
     }
 
+    /// Records as many obstacles as give each of these nodes the points of a suspect.
+    mutating func makeSuspects(_ nodes: [NodeID], of group: GroupName, at time: LogTime) {
+        for _ in stride(from: 0, to: Suspicion.threshold, by: Suspicion.share(among: nodes)) {
+            recordObstacle(to: group, among: nodes, at: time)
+        }
+    }
+
     /// An instance has served long enough. Its failures no longer count, and its nodes are no longer suspects.
     public mutating func settle(_ id: InstanceID, _ stamp: Stamp) {
         guard let steady = instance(id) else { return }

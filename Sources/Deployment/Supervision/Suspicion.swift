@@ -7,7 +7,7 @@ import Diagnosis
 /// What one end says about the nodes of its generation.
 public struct NodeEvidence: Codable, Hashable, Sendable {
     /// The nodes of the generation, by rank.
-    let nodes: [NodeID]
+    public let nodes: [NodeID]
     /// Whether the generation has failed before it got requests.
     let isStart: Bool
     public let time: LogTime
@@ -63,9 +63,9 @@ public struct NodeEvidence: Codable, Hashable, Sendable {
 public struct Suspicion: Sendable {
     /// A node with so many points is a suspect, and gets a taint.
     public static let threshold = 3
-    /// What a failure gives to the only node that may have caused it, and to each of several.
-    private static let pointsAlone = 2
-    private static let pointsAmongSeveral = 1
+
+    /// The points that a failure gives to each of the nodes that may have caused it.
+    public static func share(among nodes: [NodeID]) -> Int { nodes.count > 1 ? 1 : 2 }
 
     private let failures: [NodeEvidence]
     /// A node without points is missing.
@@ -77,7 +77,7 @@ public struct Suspicion: Sendable {
         for failure in failures {
             let nodes = nodes(of: failure)
             let isProof = failure.isStart && failure.outlook == .needsOtherNode && nodes.first == failure.faultyNode
-            let share = nodes.count > 1 ? Self.pointsAmongSeveral : Self.pointsAlone
+            let share = Self.share(among: nodes)
             for node in nodes { shares[node, default: []].append(isProof ? Self.threshold : share) }
         }
         // A single failure may be chance, and its nodes have the weights in their page cache.

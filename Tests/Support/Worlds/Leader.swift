@@ -60,6 +60,7 @@ struct Leader {
             tellsReady = healthy == world.state.plan?.names.count && world.state.failedPercent == nil
         }
         seen.isIdle = !world.hasRequests
+        seen.addressHolder = world.addressHolder.map { ($0, canRedirect: true) }
         for left in world.unkillable where seen.absences[left.node] == nil {
             let wait = TimedWait(.exit, left.shard.group, left.shard.generation.value, on: left.node)
             seen.lingering[left] = stopwatch.elapsed(wait, at: world.instant)

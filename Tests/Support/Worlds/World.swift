@@ -95,6 +95,8 @@ struct World {
     /// False if nobody repairs anything.
     var isRepaired = true
     var hasRequests = true
+    /// The node with the floating address. It can redirect the port, so the successor of its router starts beside it.
+    var addressHolder: NodeID?
     /// What the leader says that its orders wait for.
     private(set) var held: [GroupWait] = []
     /// What the leader would do without a pause.

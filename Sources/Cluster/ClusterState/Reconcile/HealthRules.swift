@@ -123,8 +123,7 @@ struct HealthRules: Rules {
         }
         for (instance, cause, time) in failed.prefix(Self.failuresPerStep) {
             if let silence = seen[instance].badTime.silence, silence.isRepeated {
-                // Each silence gives points, and two make the node a suspect.
-                for _ in 1...2 { next.recordObstacle(to: instance.name, among: [silence.node], at: stamp.time) }
+                next.makeSuspects([silence.node], of: instance.name, at: stamp.time)
             }
             defer { if cause.isFailure { freeNodesOfPeers(of: instance, &next) } }
             guard case .canaryFailed(let place, let finding) = cause.reason else {

@@ -215,9 +215,9 @@ struct Rollout: Rules {
 
     /// The logs may name no node. The group would then stay on the nodes on which it keeps failing.
     private func suspectNodesOfSuccessor(of old: Instance, _ next: inout ReplicatedState) {
-        let nodes = state.latest(of: old.name)?.nodes ?? []
+        guard let nodes = state.record(of: old.name).ends.evidence.last?.nodes else { return }
         guard !state.suspicion(at: stamp.time).suspects.contains(where: nodes.contains) else { return }
-        for _ in 1...Suspicion.threshold { next.recordObstacle(to: old.name, among: nodes, at: stamp.time) }
+        next.makeSuspects(nodes, of: old.name, at: stamp.time)
     }
 
     /// Whether the newest test of a successor has no answer yet, as after a cut of the network.

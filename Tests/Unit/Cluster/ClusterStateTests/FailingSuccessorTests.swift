@@ -48,23 +48,53 @@ import Testing
         #expect(isRolledOut && world.client.isServed, "\(world.story)")
     }
 
-    @Test(arguments: twoGroups)
-    func `a group leaves the spares on which its successors fail, although no log names a node`(layout: Layout) throws {
+    @Test(arguments: twoGroups, [false, true])
+    func `a group leaves the spares on which its successors fail, and only a named node is blamed if there is one`(
+        layout: Layout, namesNode: Bool
+    ) throws {
         var world = try layout.world()
         let spares = try #require(world.state.plan).spares
         world.give(try #require(Change.lastRole.order(in: world, Strategy(mayInterrupt: false))))
         var badNodes: [NodeID] = []
+        var blamed: Set<NodeID> = []
         for _ in 0..<180 {
             // The first group has left its nodes for the spares. The second one finds only those nodes free.
             for (id, engine) in world.engines where engine.role.isEngine && engine.loadedAt > world.now {
-                if badNodes.isEmpty, !engine.nodes.contains(where: spares.contains) { badNodes = engine.nodes }
+                if badNodes.isEmpty, !engine.nodes.contains(where: spares.contains) {
+                    badNodes = namesNode ? [engine.nodes[0]] : engine.nodes
+                }
                 guard engine.nodes.contains(where: badNodes.contains) else { continue }
-                world.engines[id]?.death = (engine.startedAt + .seconds(90), nil)
+                world.engines[id]?.death = (engine.startedAt + .seconds(90), namesNode ? badNodes[0] : nil)
             }
             world.run(for: .seconds(60))
+            blamed.formUnion(world.state.suspicion(at: world.stamp.time).suspects)
         }
         let isWhole = world.state.plan?.names.allSatisfy { world.state.current(of: $0)?.takesTraffic == true }
         #expect(!badNodes.isEmpty && isWhole == true && !world.state.hasTrial, "\(world.story)")
+        #expect(blamed == Set(badNodes), "\(world.story)")
+    }
+
+    @Test func `a router whose successors fail makes no node a suspect`() throws {
+        var world = try Layout(shape: "mixed", nodes: 4).world()
+        var new = try #require(world.state.deployment)
+        new.endpoint = ServiceEndpoint(scalar: "10.0.0.100:6688")
+        world.give(.apply(new, Strategy()))
+        world.run(for: .seconds(1800))
+        let old = try #require(world.state.current(of: Role.router.group(0)))
+        world.addressHolder = old.nodes[0]
+        new.profile.router?.arguments.append(Argument("--log-level", ["warn"]))
+        world.give(.apply(new, Strategy(mayInterrupt: false)))
+        var failed: Set<InstanceID> = []
+        var taints: [Taint] = []
+        for _ in 0..<300 {
+            if let successor = world.state.current(of: old.name), successor.id != old.id,
+                world.state.instance(old.id)?.takesTraffic == true, failed.insert(successor.id).inserted
+            {
+                world.engines[successor.id]?.death = (world.now, nil)
+            }
+            world.run(for: .seconds(1)) { taints += $0.state.taints }
+        }
+        #expect(failed.count == new.policy.timing.restartBudget && taints.isEmpty, "\(world.story)")
     }
 
     @Test(arguments: [1, 5])
