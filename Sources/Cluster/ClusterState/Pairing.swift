@@ -45,6 +45,14 @@ extension Instance {
     fileprivate var takesPartInTransfers: Bool { hasLoaded && stage != .withdrawn }
 }
 
+extension Deployment {
+    /// The ranks that MemFabric counts for a group: one for each device.
+    fileprivate func ranks(of group: Assignment) -> Int {
+        guard let role = profile.role(group.role) else { return 0 }
+        return role.nodes * role.devices.devices(ofGroup: group.index).count
+    }
+}
+
 extension ReplicatedState {
     /// Whether requests may pass between two instances. A prefill group and a decode group may pair if their settings
     /// were together in one revision.
@@ -96,9 +104,9 @@ extension ReplicatedState {
     }
 
     private mutating func recordPartner(_ partner: Instance, of instance: Instance) {
-        let ranks = instance.role == .prefill ? deviceCount(of: partner) : 0
+        let met = instance.role == .prefill ? ranks(of: partner) : 0
         update(instance.id) {
-            $0.pairing.decodeRanks += ranks
+            $0.pairing.decodeRanks += met
             $0.pairing.partners = ($0.pairing.partners + [partner.name]).uniqued
         }
     }
@@ -128,20 +136,21 @@ extension ReplicatedState {
         guard old.role == .decode, !isObsolete(old), let limit = old.pairing.rule?.decodeRankLimit else { return false }
         guard decodeRanks(where: \.takesPartInTransfers) <= limit else { return false }
         let awaited = (plan?.groups ?? []).filter {
-            $0.role == .decode && isWanted($0.name) && current(of: $0.name) == nil
+            $0.role == .decode && isWanted($0.name) && current(of: $0.name) == nil && !record(of: $0.name).isGivenUp
         }
         let newRanks = (awaited + [old.assignment]).map(ranksOfNextLaunch).reduce(0, +)
         return decodeRanks { $0.isRunning && $0.stage != .withdrawn } + newRanks > limit
     }
 
     /// The revision in force may give a group another size than it has.
-    func ranksOfNextLaunch(of group: Assignment) -> Int {
-        guard let role = deployment?.profile.role(group.role) else { return 0 }
-        return role.nodes * role.devices.devices(ofGroup: group.index).count
+    func ranksOfNextLaunch(of group: Assignment) -> Int { deployment?.ranks(of: group) ?? 0 }
+
+    private func ranks(of instance: Instance) -> Int {
+        deployment(ofRevision: instance.revision)?.ranks(of: instance.assignment) ?? 0
     }
 
     private func decodeRanks(where isSelected: (Instance) -> Bool) -> Int {
-        instances.filter { $0.role == .decode && isSelected($0) }.map(deviceCount).reduce(0, +)
+        instances.filter { $0.role == .decode && isSelected($0) }.map(ranks(of:)).reduce(0, +)
     }
 
     /// The prefill groups can stay if the decode instance that they must not meet was given up.
@@ -157,11 +166,6 @@ extension ReplicatedState {
         }
         guard !awaitsDecode else { return }
         for prefill in marked { update(prefill.id) { $0.pairing.isAtRankLimit = false } }
-    }
-
-    private func deviceCount(of instance: Instance) -> Int {
-        guard let role = deployment(ofRevision: instance.revision)?.profile.role(instance.role) else { return 0 }
-        return instance.nodes.count * role.devices.devices(ofGroup: instance.assignment.index).count
     }
 
     // MARK: - The shared store

@@ -57,20 +57,28 @@ import Testing
         #expect(cluster.names(where: \.pairing.isAtRankLimit) == ending)
     }
 
-    @Test(arguments: [
-        (1, 0, 0, false), (2, 0, 0, true), (1, 1, 0, true), (1, 2, 0, true), (1, 0, 1, true), (3, 0, 0, false),
-    ])
+    enum Decode { case serves, loads, isDown, isGivenUp }
+
+    @Test(
+        arguments: [
+            ([], false), ([.serves], true), ([.loads], true), ([.loads, .loads], true), ([.isDown], true),
+            ([.isGivenUp], false), ([.serves, .serves], false),
+        ] as [([Decode], Bool)])
     func `a decode successor must fit the limit with all other groups, unless the serving ones exceed it`(
-        serving: Int, loading: Int, down: Int, exceedsLimit: Bool
+        others: [Decode], exceedsLimit: Bool
     ) throws {
         let profile = try ProfileCatalog.profile(named: "glm-5.1-w4a8-1p1d-32p-in64k-out1k-50ms")
-            .scaled(to: [.decode: serving + loading + down])
+            .scaled(to: [.decode: others.count + 1])
         var state = ReplicatedState()
         state.seed(
             Deployment(profile: profile, modelPath: "/m", engine: .sglang), from: NodeID("node-1"), Fixture.stamp)
         state.replan(try profile.plan(on: Fixture.nodes.prefix(8).map { $0.candidate() }), Fixture.stamp)
-        for index in 0..<serving + loading { state.launch("decode-\(index)", memfabric: "1.3.0") }
-        for index in 0..<serving { state.load("decode-\(index)") }
+        for (index, decode) in ([.serves] + others).enumerated() {
+            let group = Role.decode.group(index)
+            if [.serves, .loads].contains(decode) { state.launch(group.name, memfabric: "1.3.0") }
+            if decode == .serves { state.load(group.name) }
+            if decode == .isGivenUp { state.update(group) { $0.isGivenUp = true } }
+        }
         let old = try #require(state.current(of: GroupName("decode-0")))
         #expect(state.exceedsRankLimitWithSuccessor(old) == exceedsLimit)
     }

@@ -134,24 +134,43 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         #expect(world.client.isServed && nodes == 4, "\(world.story)")
     }
 
-    @Test func `a larger decode group does not end the only prefill group without consent`() throws {
+    /// A change from 16 to 32 decode ranks begins, after prefill has met `restarts` + 1 of the small groups.
+    private func enlargingDecode(restarts: Int) throws -> World {
         var world = try serving("1P1D", nodes: 5, memfabric: "1.3.0")
         var new = try #require(world.state.deployment)
-        // A fresh prefill group meets 16 ranks three times, so it has room for 16 more, but not for 32.
         new.profile.roles[1].nodes = 1
-        let restart = Order.restart(Role.decode.group(0), careful)
         world.client.acceptsInterruption = true
-        for order in [.apply(new, Strategy()), .restart(Role.prefill.group(0), Strategy()), restart, restart] {
+        let setup: [Order] = [.apply(new, Strategy()), .restart(Role.prefill.group(0), Strategy())]
+        for order in setup + repeatElement(.restart(Role.decode.group(0), careful), count: restarts) {
             world.give(order)
             world.run(for: .seconds(3600))
         }
-        let prefill = try #require(world.state.current(of: Role.prefill.group(0)))
-        try #require(prefill.pairing.decodeRanks == 48)
+        try #require(world.state.current(of: Role.prefill.group(0))?.pairing.decodeRanks == 16 * (restarts + 1))
         new.profile.roles[1].nodes = 2
         world.client.acceptsInterruption = false
         world.give(.apply(new, careful))
+        return world
+    }
+
+    @Test func `a larger decode group does not end the only prefill group without consent`() throws {
+        var world = try enlargingDecode(restarts: 2)
+        let holdings = SchedulerInput(world.state, Observations(members: world.nodes), at: world.stamp).holdings
+        #expect(holdings[Role.prefill.group(0)]?.activity == .outdated)
         world.run(for: .seconds(7200))
         check(world)
+    }
+
+    @Test func `a larger decode successor that has failed is not tried again without consent`() throws {
+        var world = try enlargingDecode(restarts: 0)
+        world.run(for: .seconds(60))
+        let successor = try #require(world.state.current(of: Role.decode.group(0)))
+        let loadedAt = try #require(world.engines[successor.id]).loadedAt
+        world.engines[successor.id]?.hang = loadedAt..<loadedAt + .seconds(10)
+        world.engines[successor.id]?.death = (loadedAt + .seconds(10), successor.nodes[0])
+        world.engines[successor.id]?.exit = .signal(15)
+        let loads = world.loads
+        world.run(for: .seconds(1800))
+        #expect(world.loads == loads && world.client.isServed, "\(world.story)")
     }
 
     // MARK: - Months
