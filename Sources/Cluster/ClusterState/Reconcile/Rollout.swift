@@ -215,7 +215,8 @@ struct Rollout: Rules {
 
     /// The logs may name no node. The group would then stay on the nodes on which it keeps failing.
     private func suspectNodesOfSuccessor(of old: Instance, _ next: inout ReplicatedState) {
-        guard let nodes = state.record(of: old.name).ends.evidence.last?.nodes else { return }
+        let lastFailure = state.record(of: old.name).ends.all.last { $0.cause == .failure }
+        guard let nodes = lastFailure?.evidence?.nodes else { return }
         guard !state.suspicion(at: stamp.time).suspects.contains(where: nodes.contains) else { return }
         next.makeSuspects(nodes, of: old.name, at: stamp.time)
     }

@@ -1,7 +1,7 @@
 // A change whose successors fail while the old instance still serves.
 
 import Base
-import ClusterState
+@testable import ClusterState
 import Planning
 import Profiles
 import Supervision
@@ -72,6 +72,32 @@ import Testing
         let isWhole = world.state.plan?.names.allSatisfy { world.state.current(of: $0)?.takesTraffic == true }
         #expect(!badNodes.isEmpty && isWhole == true && !world.state.hasTrial, "\(world.story)")
         #expect(blamed == Set(badNodes), "\(world.story)")
+    }
+
+    @Test func `an obstacle after the last failed successor does not take its blame`() throws {
+        var world = try Self.twoGroups[1].world()
+        let group = Role.mixed.group(1)
+        world.give(try #require(Change.lastRole.order(in: world, Strategy(mayInterrupt: false))))
+        var found: World?
+        for _ in 0..<180 where found == nil {
+            if let new = world.state.current(of: group), new.isPending, let start = world.engines[new.id]?.startedAt {
+                world.engines[new.id]?.death = (start + .seconds(90), nil)
+            }
+            world.run(for: .seconds(60)) {
+                if $0.state.servingPredecessor(of: group) != nil,
+                    $0.state.record(of: group).failures == Timing().restartBudget
+                {
+                    found = $0
+                }
+            }
+        }
+        world = try #require(found)
+        var (state, leader, reconciler) = (world.state, world.leader, Reconciler())
+        let failedOn = try #require(state.latest(of: group)).nodes
+        let sound = try #require(state.current(of: Role.mixed.group(0))).nodes
+        state.recordObstacle(to: group, among: sound, at: world.stamp.time)
+        state = try #require(reconciler.reconcile(state, leader.observe(world), at: world.stamp).next)
+        #expect(state.suspicion(at: world.stamp.time).suspects == failedOn.sorted(), "\(world.story)")
     }
 
     @Test func `a router whose successors fail makes no node a suspect`() throws {
