@@ -357,7 +357,9 @@ public struct Canary: Hashable, Sendable {
         case .stalled: return nil
         case .advances: return .init(engine: subject.engine.shard, delay: .saturated)
         case .unclear:
-            guard test.quietTime(at: now) < Self.unclearWait else { return nil }
+            // Without counters, only the end of a pass shows work. So such an engine is examined once more.
+            let limit = Self.unclearWait + (subject.progress.isBlind ? RouteTest.nextWait : .zero)
+            guard test.quietTime(at: now) < limit else { return nil }
             return .init(engine: subject.engine.shard, delay: subject.explanation(at: now))
         }
     }

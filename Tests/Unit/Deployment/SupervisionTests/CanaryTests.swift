@@ -247,6 +247,17 @@ private let mixed = ["mixed-0", "mixed-1"]
         #expect((265...320).contains(bench.secondsUntilEnd() ?? 0))
     }
 
+    @Test(arguments: 0..<10) func `without counters, a pass of 15 s is no finding, and a hang is told within 30 s`(
+        phase: Int
+    ) {
+        var bench = CanaryBench(pair)
+        bench.hasCounters = false
+        bench.run(60 + phase)
+        bench.set("prefill-0", .frozen)
+        #expect(bench.run(15) == [])
+        #expect(bench.run(15) == ["prefill-0"])
+    }
+
     @Test func `long passes of an SGLang without counters never add up`() {
         var bench = CanaryBench(pair)
         bench.hasCounters = false
