@@ -12,6 +12,8 @@ struct FailureCount: Sendable {
     private static let interval = MetricsWindow.interval
 
     private var counted: [ShardID: ShardMetrics.Failures] = [:]
+    /// The instances of earlier leaders. Those have counted the failures that such a shard reports first.
+    private var inherited: [InstanceID]?
     private var due = Instant.zero
     /// The failed requests that are not in the record yet.
     private(set) var unrecorded: UInt64 = 0
@@ -41,27 +43,19 @@ struct FailureCount: Sendable {
     private mutating func increase(_ cluster: ClusterKnowledge) -> ShardMetrics.Failures {
         guard due <= cluster.now else { return ShardMetrics.Failures() }
         due = cluster.now + Self.interval
+        inherited = inherited ?? cluster.state.instances.map(\.id)
         counted = counted.filter { cluster.state.instance($0.key.id) != nil }
         var added = ShardMetrics.Failures()
         for metrics in cluster.reports.all.values.flatMap(\.metrics) {
             guard let instance = cluster.state.instance(metrics.shard.id) else { continue }
-            var known = counted[metrics.shard] ?? Self.baseline(of: metrics, instance, cluster)
+            let isOwnLaunch = instance.launchedAt != nil && inherited?.contains(instance.id) == false
+            var known = counted[metrics.shard] ?? (isOwnLaunch ? ShardMetrics.Failures() : metrics.failures)
             added.errors &+= Self.raise(&known.errors, to: metrics.failures.errors)
             added.aborted &+= Self.raise(&known.aborted, to: metrics.failures.aborted)
             added.transfers &+= Self.raise(&known.transfers, to: metrics.failures.transfers)
             counted[metrics.shard] = known
         }
         return added
-    }
-
-    /// Where the count of a shard begins. If the shard is older than this leadership, an earlier leader has counted the
-    /// failures that it reports now.
-    private static func baseline(
-        of metrics: ShardMetrics, _ instance: Instance, _ cluster: ClusterKnowledge
-    ) -> ShardMetrics.Failures {
-        guard let launchedAt = instance.launchedAt else { return metrics.failures }
-        let isLaunchedInThisTerm = cluster.wall - launchedAt < cluster.leadsFor
-        return isLaunchedInThisTerm ? ShardMetrics.Failures() : metrics.failures
     }
 
     /// Raises `counter` to `reported`, and returns the increase.

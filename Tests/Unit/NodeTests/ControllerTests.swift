@@ -117,6 +117,26 @@ import WireProtocol
         #expect(removes())
     }
 
+    @Test(arguments: [true, false])
+    mutating func `a leader counts all failed requests only of its own launches`(isOwnLaunch: Bool) throws {
+        let group = try #require(log.plan().group(Role.router.group(0)))
+        var count = FailureCount()
+        var cluster = ClusterKnowledge(log.view, term: log.consensus.term)
+        if isOwnLaunch { count.update(cluster, Observations(members: [])) }
+        // The wall clock was wrong at the launch.
+        log.commit { $0.launch(group, Stamp($1.wall + .seconds(isOwnLaunch ? -3600 : 3600), time: $1.time)) }
+        log.pass(.seconds(60))
+        var failures = ShardMetrics.Failures()
+        failures.errors = 7
+        var report = NodeReport(node: group.nodes[0], applied: log.applied.index, shards: [])
+        let shard = ShardID(group: group.name, generation: Generation(1), rank: .master)
+        report.metrics = [ShardMetrics(shard: shard, reading: .off, failures: failures)]
+        cluster.update(to: log.view)
+        cluster.receive(.report(report), from: group.nodes[0], at: log.now)
+        count.update(cluster, Observations(members: []))
+        #expect(count.unrecorded == (isOwnLaunch ? 7 : 0))
+    }
+
     @Test mutating func `every planned group is launched when all nodes are free`() {
         for _ in 0..<3 {
             report(from: log.configuration.nodes)
