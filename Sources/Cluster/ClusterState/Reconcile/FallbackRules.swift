@@ -70,10 +70,11 @@ struct FallbackRules: Rules {
             return true
         }
         let groups = plan.groups.filter { $0.role == role && state.isWanted($0.name) }
-        if isReturn {
-            return groups.allSatisfy(hasFailedOrIsBlocked) || groups.contains(where: blocksReturn)
-        }
-        return !groups.isEmpty && groups.allSatisfy(hasNoRepairLeft)
+        let hasFailed =
+            isReturn
+            ? groups.allSatisfy(hasFailedOrIsBlocked) || groups.contains(where: blocksReturn)
+            : !groups.isEmpty && groups.allSatisfy(hasNoRepairLeft)
+        return hasFailed && !groups.contains { mayHaveLostNode($0.name) }
     }
 
     /// The fallback ends only when all groups that take its nodes can start.
@@ -92,19 +93,8 @@ struct FallbackRules: Rules {
         let isBlocked = seen[group.name].gate.longestBlock >= limit
         let failures = state.record(of: group.name).failures
         let isBudgetUsed = state.hasFailed(group.name) && failures >= timing.restartBudget
-        guard isBlocked || (isBudgetUsed && !mayHaveLostNode(group.name)) else { return false }
+        guard isBlocked || isBudgetUsed else { return false }
         return state.isFallbackOrReturn || state.isLaunchProven(of: group.name)
-    }
-
-    /// Whether the last failure of a group may still prove to be the loss of a node. Rank 0 can end before the leader
-    /// knows of that loss. A node that has reported the end of its own rank is not lost.
-    private func mayHaveLostNode(_ group: GroupName) -> Bool {
-        let record = state.record(of: group)
-        guard !record.hasCurrent, let end = record.ends.all.last, end.cause == .failure else { return false }
-        let holders = state.instance(record.id)?.nodes ?? []
-        let lacksReport = holders.contains { seen.unreported.contains($0) && seen.absences[$0] == nil }
-        guard lacksReport || !seen[group].leftovers.isEmpty else { return false }
-        return !situation.hasCome(end.time + timing.stableView)
     }
 
     // MARK: - The return

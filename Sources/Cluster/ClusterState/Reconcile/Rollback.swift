@@ -17,7 +17,7 @@ struct Rollback: Rules {
     func promote(_ next: inout ReplicatedState) {
         let last = state.revisions.count - 1
         guard !state.revisions[last].isGood, state.plan?.revision == state.revision,
-            state.running.allSatisfy(isRolledOut)
+            state.running.allSatisfy(isRolledOut), !awaitsCauseOfFailure
         else { return }
         let servingByRole = deployment.profile.counts.filter { $0.groups > 0 }.map { count in
             state.instances.filter { $0.takesTraffic && $0.role == count.role }
@@ -93,7 +93,8 @@ struct Rollback: Rules {
         else { return nil }
         // The node may still go out of reach, so such an exit counts only when another failure has followed.
         let failures = record.ends.trialFailures - (cause.reason.mayBeShutdown ? 1 : 0)
-        return record.isGivenUp || failures >= attempts ? (record.id, cause.reason) : nil
+        guard record.isGivenUp || failures >= attempts, !mayHaveLostNode(group.name) else { return nil }
+        return (record.id, cause.reason)
     }
 
     /// How many failures of a group condemn the change. Nil if the group has a fault of its own.

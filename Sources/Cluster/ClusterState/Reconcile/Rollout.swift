@@ -141,6 +141,7 @@ struct Rollout: Rules {
             step(&next)
             guard next == state else { return }
         }
+        guard !awaitsCauseOfFailure else { return }
         let retirements = Succession(self).next(among: inTurn(needingHandover), &held)
         for retirement in retirements { next.take(retirement, stamp) }
     }
@@ -175,7 +176,7 @@ struct Rollout: Rules {
         for old in state.retired {
             if !old.isRunning, seen[old].isGone { next.forget(old) }
             if isNeededAgain(old) { next.admit(old.id, stamp) }
-            guard old.takesTraffic else { continue }
+            guard old.takesTraffic, !mayHaveLostNode(old.name) else { continue }
             if let reason = reasonToWithdraw(old) {
                 next.withdraw(old.id, stamp)
                 if reason == .successorsFail { suspectNodesOfSuccessor(of: old, &next) }

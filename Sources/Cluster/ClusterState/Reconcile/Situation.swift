@@ -96,6 +96,20 @@ extension Rules {
         return examination.hasBlocked(group.nodes, for: Limits(timing).gate)
     }
 
+    /// Whether the last failure of a group may still prove to be the loss of a node. Rank 0 can end before the leader
+    /// knows of that loss. A node that has reported the end of its own rank is not lost.
+    func mayHaveLostNode(_ group: GroupName) -> Bool {
+        let record = state.record(of: group)
+        guard !record.hasCurrent, let end = record.ends.all.last, end.cause == .failure else { return false }
+        let holders = state.instance(record.id)?.nodes ?? []
+        let lacksReport = holders.contains { seen.unreported.contains($0) && seen.absences[$0] == nil }
+        guard lacksReport || !seen[group].leftovers.isEmpty else { return false }
+        return !situation.hasCome(end.time + timing.stableView)
+    }
+
+    /// Whether a rollback or a fallback may be only seconds away. Nothing that it would take back begins meanwhile.
+    var awaitsCauseOfFailure: Bool { plannedGroups.contains { mayHaveLostNode($0.name) } }
+
     /// Whether the deadline of a wait has come. The status shows the same deadline.
     func isOver(_ wait: GroupWait, of group: GroupName, after elapsed: Duration) -> Bool {
         guard case .after(let limit, _) = state.limits(of: group).deadline(of: wait) else { return false }

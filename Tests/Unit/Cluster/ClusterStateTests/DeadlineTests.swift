@@ -145,6 +145,23 @@ import Testing
         #expect(world.state.revision == (secondsUntilReboot == nil ? 3 : 2), "\(world.story)")
     }
 
+    /// On five nodes, the old decode group has ended. On six, it still serves.
+    @Test(arguments: [5, 6], [true, false])
+    func `a failed start rolls a change back, unless another of its nodes proves to be lost`(nodes: Int, isLost: Bool)
+        throws
+    {
+        var world = try Layout(shape: "1P1D", nodes: nodes).world()
+        world.client.acceptsInterruption = true
+        world.give(try #require(Change.lastRole.order(in: world, Strategy())))
+        world.run(for: .seconds(200))
+        let decode = try #require(world.state.current(of: Role.decode.group(0)))
+        try #require(decode.revision == 2 && !decode.hasLoaded)
+        world.inject(.kill(decode.nodes[0]))
+        if isLost { world.later(.seconds(1)) { $0.inject(.lose(decode.nodes[1], for: .seconds(60))) } }
+        world.run(for: .seconds(15))
+        #expect(world.state.revision == (isLost ? 2 : 3), "\(world.story)")
+    }
+
     @Test func `a change that keeps ending an agent with its engine is rolled back`() throws {
         var (world, decode) = try worldOnTrial()
         for _ in 1...400 where world.state.hasTrial {

@@ -132,6 +132,31 @@ import Testing
         #expect(isRolledBack && world.client.isServed, "\(world.story)")
     }
 
+    @Test func `a first load on spares that fails costs no request, although an interruption is allowed`() throws {
+        var world = try Self.oneDecode.world()
+        world.give(try #require(Change.weights.order(in: world, Strategy(mayInterrupt: true))))
+        world.run(for: .seconds(200))
+        let first = try #require(world.state.current.first { $0.role.isEngine && $0.revision == 2 })
+        let loads = world.loads
+        world.inject(.kill(first.nodes[0]))
+        world.run(for: .seconds(1800))
+        #expect(world.state.revision == 3 && world.loads == loads, "\(world.story)")
+    }
+
+    @Test func `a change that fails in all groups but the first is rolled back`() throws {
+        var world = try Layout(shape: "mixed", nodes: 6, groups: [.mixed: 3, .router: 2]).world()
+        let good = world.state.deployment
+        world.give(try #require(Change.lastRole.order(in: world, Strategy(mayInterrupt: false))))
+        for _ in 0..<60 {
+            for new in world.state.current where new.role.isEngine && new.assignment.index > 0 && new.revision == 2 {
+                guard let start = world.engines[new.id]?.startedAt else { continue }
+                world.engines[new.id]?.death = (start + .seconds(200), nil)
+            }
+            world.run(for: .seconds(60))
+        }
+        #expect(world.state.deployment == good && world.client.isServed, "\(world.story)")
+    }
+
     @Test func `the failures of earlier changes do not roll back a good one`() throws {
         var world = try Self.oneDecode.world()
         let first = world.state.deployment
