@@ -17,7 +17,8 @@ struct Rollback: Rules {
     func promote(_ next: inout ReplicatedState) {
         let last = state.revisions.count - 1
         guard !state.revisions[last].isGood, state.plan?.revision == state.revision,
-            state.running.allSatisfy(isRolledOut), !awaitsCauseOfFailure
+            state.running.allSatisfy(isRolledOut), !plannedGroups.contains(where: awaitsSuccessor),
+            !awaitsCauseOfFailure
         else { return }
         let servingByRole = deployment.profile.counts.filter { $0.groups > 0 }.map { count in
             state.instances.filter { $0.takesTraffic && $0.role == count.role }
@@ -31,6 +32,13 @@ struct Rollback: Rules {
         if instance.stage == .withdrawn { return true }
         guard instance.revision == state.revision else { return false }
         return !instance.isPending || state.record(of: instance.name).isFailing
+    }
+
+    /// Whether the old instance of a group has ended first, and its successor has not had an attempt yet.
+    private func awaitsSuccessor(_ group: Assignment) -> Bool {
+        let record = state.record(of: group.name)
+        guard record.needsTest, !record.hasCurrent, !record.isFailing else { return false }
+        return state.isWanted(group.name) && !hasFailedOrIsBlocked(group)
     }
 
     /// The trial has a deadline, because short stalls or an absent agent may hide steady service for ever.
