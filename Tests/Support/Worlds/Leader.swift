@@ -21,16 +21,17 @@ struct Leader {
     /// The real leader looks every two seconds. Here it looks only when a change is possible.
     private(set) var nextLook: Duration?
     private var machines: [InstanceID: GroupMachine] = [:]
-    private(set) var tester = Tester()
+    private(set) var tester: Tester
     var userFailures = UserFailures()
     /// The instances that get requests and may answer, and whether nothing speaks against any planned group.
     private(set) var serving: [ShardID] = []
     private(set) var tellsReady = false
 
     /// A new leader remembers only what is agreed.
-    init(since: Duration = .zero, _ stopwatch: Stopwatch = Stopwatch()) {
+    init(since: Duration = .zero, _ stopwatch: Stopwatch = Stopwatch(), _ tester: Tester = Tester()) {
         self.since = since
         self.stopwatch = stopwatch
+        self.tester = tester
     }
 
     mutating func observe(_ world: World) -> Observations {

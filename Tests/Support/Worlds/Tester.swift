@@ -19,6 +19,13 @@ struct Tester {
     /// When an engine was last new, or did not work.
     private var changedAt = Duration.zero
 
+    /// The tester of the next leader has no readings. So it needs the whole time for what is still in doubt.
+    func successor(at now: Duration) -> Tester {
+        var new = Tester()
+        if isInDoubt { new.changedAt = now }
+        return new
+    }
+
     mutating func test(_ instances: [(Instance, GroupView)], in world: World) {
         let (state, now) = (world.state, world.instant)
         let tested = instances.filter { instance, view in

@@ -169,7 +169,7 @@ struct World {
         if now > leaderReturns { state.recordWaits(leader.stopwatch.lasting(at: instant), stamp) }
         state.setClock(stamp)
         stepClock()
-        leader = Leader(since: now, state.stopwatch(at: instant, stamp.time))
+        leader = Leader(since: now, state.stopwatch(at: instant, stamp.time), leader.tester.successor(at: now))
     }
 
     /// The leader changes again and again.
