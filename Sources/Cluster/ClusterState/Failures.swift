@@ -128,7 +128,7 @@ extension ReplicatedState {
 
     mutating func giveUp(_ group: GroupName, _ stamp: Stamp) {
         let record = record(of: group)
-        guard var cause = record.failureOfLatest?.cause ?? record.lastEnd.map({ EndCause($0) }) else { return }
+        guard var cause = record.causeOfLatest else { return }
         update(group) { $0.isGivenUp = true }
         cause.logTail = cause.quotedLog
         note(stamp, .gaveUp(record.id, cause, restartRule(of: group)))

@@ -47,6 +47,9 @@ public struct GroupRecord: Hashable, Sendable {
         return lastFailure
     }
 
+    /// Why `generation` has ended or retired. It has no log and no diagnosis if a predecessor has failed since.
+    var causeOfLatest: EndCause? { failureOfLatest?.cause ?? lastEnd.map { EndCause($0) } }
+
     /// Whether the next launch increases `restarts`.
     var countsNextLaunchAsRestart: Bool {
         guard let lastEnd else { return false }

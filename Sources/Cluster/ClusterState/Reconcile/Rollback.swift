@@ -96,7 +96,7 @@ struct Rollback: Rules {
         if last.generation > record.generation, state.restartRule(of: group.name).givesUp {
             return (InstanceID(group.name, last.generation), last.cause.reason)
         }
-        guard let cause = record.failureOfLatest?.cause, cause.isFailure,
+        guard let cause = record.causeOfLatest, cause.isFailure,
             let failed = state.instance(record.id), let attempts = attempts(of: failed, after: cause)
         else { return nil }
         // The node may still go out of reach, so such an exit counts only when another failure has followed.

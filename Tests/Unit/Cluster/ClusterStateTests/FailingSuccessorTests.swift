@@ -143,6 +143,18 @@ import Testing
         #expect(world.state.revision == 3 && world.loads == loads, "\(world.story)")
     }
 
+    @Test func `a crash of the predecessor gives a failed change no further attempt`() throws {
+        var world = try Self.oneDecode.world()
+        world.give(try #require(Change.lastRole.order(in: world, Strategy())))
+        world.run(for: .seconds(200))
+        let new = try #require(world.state.current(of: Role.decode.group(0)))
+        let old = try #require(world.state.servingPredecessor(of: new.name))
+        world.inject(.kill(new.nodes[0]))
+        world.later(.seconds(1)) { $0.inject(.kill(old.nodes[0])) }
+        world.run(for: .seconds(60))
+        #expect(world.state.revision == 3, "\(world.story)")
+    }
+
     @Test func `a change that fails in all groups but the first is rolled back`() throws {
         var world = try Layout(shape: "mixed", nodes: 6, groups: [.mixed: 3, .router: 2]).world()
         let good = world.state.deployment
