@@ -104,6 +104,7 @@ private struct Table: Sendable {
         list("wait", \.waits, key: { $0.key }),
         list("bad-time", \.badTimes, key: { $0.key }),
         row("failed-percent", \.userFailures),
+        row("holder", \.addressHolder),
         row("term", \.electedTerm),
         row("leader", \.restartHistory.leader),
         row("present", \.present),

@@ -32,6 +32,8 @@ public struct ReplicatedState: Hashable, Sendable {
     /// Sorted by key.
     var badTimes: [BadTimeRecord] = []
     var userFailures: Int?
+    /// The node that was last seen with the floating address.
+    var addressHolder: NodeID?
     public internal(set) var roster = Roster()
     /// The newest term whose leader is known; 0 before the first.
     public internal(set) var electedTerm: UInt64 = 0

@@ -134,6 +134,12 @@ extension ReplicatedState {
         service.failedRequests = min(service.failedRequests, totalLimit) + min(count, reportLimit)
     }
 
+    /// A move of the floating address is an event. It has an old kind, because 2.1.0 warns of rows that it cannot read.
+    public mutating func recordAddressHolder(_ router: Instance, _ stamp: Stamp) {
+        if let addressHolder, !router.has(addressHolder) { note(stamp, .admitted(router.id)) }
+        addressHolder = router.nodes.first
+    }
+
     /// Records another level or cause. Only another level is an event.
     public mutating func recordService(_ new: Service, _ capacity: [RoleCapacity], since: WallTime, _ stamp: Stamp) {
         guard new != service.current else { return }

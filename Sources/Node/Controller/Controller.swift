@@ -107,6 +107,7 @@ struct Controller: Sendable {
         if let record {
             next.recordService(record.service, record.capacity, since: record.since, stamp)
         }
+        if let router = ReportReading(cluster: cluster).addressHolder { next.recordAddressHolder(router, stamp) }
         next.countFailedRequests(failures.unrecorded)
         next.recordHealth(instanceFacts, failedPercent: failures.percent)
         next.recordWaits(observer.lastingWaits, stamp)

@@ -12,20 +12,40 @@ import WireProtocol
 @testable import Simulation
 
 @Suite struct FloatingAddressTests {
-    /// The status after the shims of two routers have reported these states.
-    private func status(_ states: AddressState...) throws -> ClusterStatus {
+    private func clusterWithTwoRouters() throws -> Cluster {
         var cluster = try Cluster(.mixed, nodes: 3)
         cluster.settle()
         var new = try #require(try cluster.machine(0).state.deployment)
         new.profile = new.profile.scaled(to: [.router: 2])
         #expect(try cluster.ask(0, .propose(.apply(new))).isAccepted)
         cluster.wait { (try? $0.status(0).routers.map(\.state)) == [.ready, .ready] }
+        return cluster
+    }
+
+    private func report(_ states: [AddressState], in cluster: inout Cluster) throws {
         for (name, state) in zip(["router", "router-1"], states) {
             let router = try #require(cluster.processes(of: name).first)
             cluster.simulation.give(.shard(router.shard, .address(state)), to: cluster.index(router.node))
         }
         cluster.pass(.seconds(2))
+    }
+
+    /// The status after the shims of two routers have reported these states.
+    private func status(_ states: AddressState...) throws -> ClusterStatus {
+        var cluster = try clusterWithTwoRouters()
+        try report(states, in: &cluster)
         return try cluster.status(cluster.follower)
+    }
+
+    @Test func `each move of the address is one event`() throws {
+        var cluster = try clusterWithTwoRouters()
+        let before = try cluster.machine(0).state
+        let history: [[AddressState]] = [
+            [.held, .standby], [.vacant, .vacant], [.held, .standby], [.standby, .held], [.held, .standby],
+        ]
+        for states in history { try report(states, in: &cluster) }
+        let moves = try cluster.machine(0).state.events(since: before).filter { $0.kind == .admitted }
+        #expect(moves.map(\.text) == ["router-1", "router"].map { "the address of the service has moved to \($0)" })
     }
 
     @Test func `the status names the router that holds the address`() throws {

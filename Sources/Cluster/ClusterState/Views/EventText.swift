@@ -3,6 +3,7 @@
 import Doctor
 public import Base
 import Diagnosis
+import Profiles
 import Supervision
 
 extension ClusterEvent {
@@ -23,6 +24,7 @@ extension ClusterEvent {
             \(id.group) failed: \(reason.text)
             """
         case .retired(_, let reason): reason.text
+        case .admitted(let id) where id.group.role == .router: "the address of the service has moved to \(id.group)"
         case .admitted(let id): "\(id.group) gets requests"
         case .ejected(let id, let finding): "\(id.group) gets no requests: \(finding.text)"
         case .withdrawn(let id):

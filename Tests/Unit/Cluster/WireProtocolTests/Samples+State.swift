@@ -199,6 +199,7 @@ extension Sample {
             "a file in force",
             changed { $0.record(AppliedFile(FileFingerprint(settings: [], keyFile: nil)), Stamp(time)) }
         ),
+        ("a holder of the address", changed { $0.addressHolder = node }),
         ("a failed return", changed { $0.fallback.failedReturns = 1 }),
     ]
 
