@@ -148,8 +148,8 @@ struct ServiceJudge: NodePart {
 
     /// The ends of a group since it last served, newest first. Those of an earlier deployment explain nothing.
     private func restarts(of group: GroupName) -> [RestartRecord] {
-        guard let revision = state.revisions.last else { return [] }
-        return state.restartHistory.sinceServed(group).filter { $0.detectedAt >= revision.time }
+        let start = state.events.last(where: \.beginsRevision)?.sequence ?? 0
+        return state.restartHistory.sinceServed(group).filter { $0.number >= start }
     }
 
     private func absences(in instance: Instance?) -> [Instant] {

@@ -162,6 +162,13 @@ public struct ClusterEvent: Codable, Hashable, Sendable {
         }
     }
 
+    public var beginsRevision: Bool {
+        switch content {
+        case .deployed, .fellBack, .retried, .undone: true
+        default: false
+        }
+    }
+
     /// The node that the event is about. Nil if there is none, or more than one.
     public var node: NodeID? {
         switch content {

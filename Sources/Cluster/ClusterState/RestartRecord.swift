@@ -21,7 +21,7 @@ public struct RestartRecord: Codable, Hashable, Sendable {
         case ready
     }
 
-    /// Increases with each record.
+    /// The sequence number of the event with which it began.
     public let number: UInt64
     public let group: GroupName
     /// The generation that ended.

@@ -143,7 +143,9 @@ extension ReplicatedState {
     /// Records another level or cause. Only another level is an event.
     public mutating func recordService(_ new: Service, _ capacity: [RoleCapacity], since: WallTime, _ stamp: Stamp) {
         guard new != service.current else { return }
-        let time = max(since, service.causeSince ?? since)
+        // The last record lies in the future if the wall clock was set back.
+        let previous = service.causeSince ?? since
+        let time = previous > stamp.wall ? since : max(since, previous)
         // The first start has taken nothing from a client, so it is no event.
         let old = service.current?.level ?? .notServing
         let lasted = RestartRecord.time(from: service.since, to: time)

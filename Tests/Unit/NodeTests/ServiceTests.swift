@@ -4,8 +4,11 @@ import Base
 import ClusterState
 import Consensus
 import Node
+import Planning
+import Profiles
 import Supervision
 import Testing
+import WireProtocol
 
 @testable import Simulation
 
@@ -39,6 +42,26 @@ import Testing
         #expect(cluster.serviceEvents.dropFirst(before) == [.notServing, .serving])
         let history = try cluster.status(leader).service.history
         #expect(history.contains(" s by a lost node in 30 days"), "\(history)")
+    }
+
+    @Test(arguments: [-8, 8])
+    func `an outage after a step of the clocks has its cause and its duration`(hours: Int) throws {
+        var cluster = try settled(.onePrefill, nodes: 4)
+        // After an order, an outage without a failure would count as planned.
+        var new = try #require(try cluster.machine(0).state.deployment)
+        new.profile = new.profile.scaled(to: [.router: 2])
+        #expect(try cluster.ask(0, .propose(.apply(new))).isAccepted)
+        cluster.pass(.seconds(30))
+        for index in 0..<4 { cluster.simulation.hosts[index].clockOffset = .seconds(hours * 3600) }
+        cluster.pass(.seconds(30))
+        let before = cluster.serviceEvents.count
+        let failedAt = cluster.simulation.wall(of: 0)
+        try cluster.killShard("decode-0", rank: 1)
+        cluster.wait { $0.serviceEvents.count > before + 1 }
+        let lasted = cluster.simulation.wall(of: 0) - failedAt
+        cluster.pass(.seconds(1))
+        let booked = try cluster.machine(0).state.service.downtime(by: .failure, at: cluster.simulation.wall(of: 0))
+        #expect((lasted - .seconds(1)...lasted + .seconds(1)).contains(booked), "\(booked) of \(lasted)")
     }
 
     @Test func `a lost prefill node reduces the service until it returns`() throws {

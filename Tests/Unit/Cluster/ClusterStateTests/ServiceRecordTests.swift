@@ -15,12 +15,14 @@ import Testing
 
     private func state(after history: [(seconds: Int, service: Service)]) -> ReplicatedState {
         var state = ReplicatedState()
+        var now = 0
         for (seconds, service) in history {
+            now = max(now, seconds)
             let capacity = [
                 RoleCapacity(.prefill, serving: 3, wanted: 4),
                 RoleCapacity(.decode, serving: service.level == .notServing ? 0 : 1, wanted: 1),
             ]
-            state.recordService(service, capacity, since: time(seconds), Fixture.stamp)
+            state.recordService(service, capacity, since: time(seconds), Stamp(time(now)))
         }
         return state
     }
