@@ -109,6 +109,7 @@ struct Rollback: Rules {
     private func attempts(of failed: Instance, after cause: EndCause) -> Int? {
         let failingGroups = state.groups.count {
             $0.name.role == failed.role && $0.ends.trialFailures > 0 && !$0.failedBeforeChange
+                && !mayHaveLostNode($0.name)
         }
         if works(failed.role) { return failingGroups > 1 ? 1 : nil }
         if state.record(of: failed.name).failedBeforeChange {

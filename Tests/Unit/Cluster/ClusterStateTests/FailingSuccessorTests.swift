@@ -169,6 +169,22 @@ import Testing
         #expect(world.state.deployment == good && world.client.isServed, "\(world.story)")
     }
 
+    @Test(arguments: [4, 6, 8])
+    func `a lost node does not make its group the second one that fails`(secondsAfterFirst: Int) throws {
+        var world = try Layout(shape: "mixed", nodes: 6, groups: [.mixed: 3, .router: 2]).world()
+        world.give(try #require(Change.lastRole.order(in: world, Strategy(mayInterrupt: false))))
+        func changed() -> [Instance] { world.state.current.filter { $0.role.isEngine && $0.revision == 2 } }
+        for _ in 0..<100 where changed().count < 3 { world.run(for: .seconds(30)) }
+        try #require(world.state.hasTrial && changed().count == 3)
+        let (first, second) = (changed()[1], changed()[2])
+        world.inject(.kill(first.nodes[0]))
+        world.run(for: .seconds(secondsAfterFirst))
+        world.inject(.kill(second.nodes[0]))
+        world.later(.seconds(1)) { $0.inject(.lose(second.nodes[1], for: .seconds(60))) }
+        world.run(for: .seconds(30))
+        #expect(world.state.revision == 2, "\(world.story)")
+    }
+
     @Test func `the failures of earlier changes do not roll back a good one`() throws {
         var world = try Self.oneDecode.world()
         let first = world.state.deployment
