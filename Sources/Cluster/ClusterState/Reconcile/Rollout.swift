@@ -141,8 +141,8 @@ struct Rollout: Rules {
             step(&next)
             guard next == state else { return }
         }
-        guard !awaitsCauseOfFailure else { return }
         let retirements = Succession(self).next(among: inTurn(needingHandover), &held)
+        guard !awaitsCauseOfFailure else { return }
         for retirement in retirements { next.take(retirement, stamp) }
     }
 

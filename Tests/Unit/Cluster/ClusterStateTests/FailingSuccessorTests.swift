@@ -185,6 +185,19 @@ import Testing
         #expect(world.state.revision == 2, "\(world.story)")
     }
 
+    @Test func `a change tells what it waits for, also just after a failure`() throws {
+        var world = try Layout(shape: "1P1D", nodes: 4).world()
+        world.give(try #require(Change.lastRole.order(in: world, Strategy(mayInterrupt: false))))
+        world.run(for: .seconds(60))
+        let router = try #require(world.state.current.last { $0.role == .router })
+        let death = (world.now, Optional(router.nodes[0]))
+        world.engines[router.id]?.death = death
+        for _ in 0..<20 {
+            world.run(for: .seconds(1))
+            try #require(!world.held.isEmpty, "\(world.story)")
+        }
+    }
+
     @Test func `the failures of earlier changes do not roll back a good one`() throws {
         var world = try Self.oneDecode.world()
         let first = world.state.deployment
