@@ -72,6 +72,9 @@ public struct EndHistory: Codable, Hashable, Sendable {
         return wasDown || count { $0.isBeforeChange && $0.cause == .failure } > 1
     }
 
+    /// Whether the logs of the last of the `failures` show that the engine cannot start on one of its nodes.
+    public var needsOtherNode: Bool { all.last(where: \.isOpenFailure)?.evidence?.outlook == .needsOtherNode }
+
     /// The recent `failures` on exactly these nodes.
     public func failures(on nodes: [NodeID]) -> Int {
         all.count { $0.isOpenFailure && $0.evidence?.nodes.sorted() == nodes.sorted() }

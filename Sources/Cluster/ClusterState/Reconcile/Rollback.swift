@@ -2,7 +2,6 @@
 // `attempts(of:)` gives it, or when the launch gate allows none.
 
 import Base
-import Diagnosis
 import Doctor
 import Planning
 import Profiles
@@ -118,7 +117,7 @@ struct Rollback: Rules {
             return cause.reason.isHang && !hasAnswered(failed) ? 2 : timing.restartBudget
         }
         let failsTests = !hasAnswered(failed) || cause.reason.isHang
-        let isOfHardware = cause.diagnosis?.outlook == .needsOtherNode
+        let isOfHardware = state.record(of: failed.name).ends.needsOtherNode
         return failsTests && !isOfHardware && state.isOnTrial(failed.assignment) ? 1 : 2
     }
 

@@ -2,6 +2,7 @@
 
 import Base
 @testable import ClusterState
+import Diagnosis
 import Planning
 import Profiles
 import Supervision
@@ -143,16 +144,22 @@ import Testing
         #expect(world.state.revision == 3 && world.loads == loads, "\(world.story)")
     }
 
-    @Test func `a crash of the predecessor gives a failed change no further attempt`() throws {
+    @Test(arguments: [FailureKind.Outlook.mayHeal, .needsOtherNode])
+    func `a crash of the predecessor does not change the attempts of a change`(outlook: FailureKind.Outlook) throws {
         var world = try Self.oneDecode.world()
         world.give(try #require(Change.lastRole.order(in: world, Strategy())))
         world.run(for: .seconds(200))
         let new = try #require(world.state.current(of: Role.decode.group(0)))
         let old = try #require(world.state.servingPredecessor(of: new.name))
-        world.inject(.kill(new.nodes[0]))
-        world.later(.seconds(1)) { $0.inject(.kill(old.nodes[0])) }
-        world.run(for: .seconds(60))
-        #expect(world.state.revision == 3, "\(world.story)")
+        let kind = try #require(FailureKind.all.first { $0.role == .cause && $0.outlook == outlook && !$0.isGuess })
+        var cause = Fixture.cause(.failure)
+        cause.diagnosis = FailureDiagnosis(kind, of: RankPlace(.master, on: new.nodes[0]), at: world.stamp.wall)
+        var (state, leader, reconciler) = (world.state, world.leader, Reconciler())
+        state.end(new.id, cause, world.stamp)
+        state.end(old.id, Fixture.cause(.failure), world.stamp)
+        let seen = leader.observe(world)
+        for _ in 0..<5 { state = reconciler.reconcile(state, seen, at: world.stamp).next ?? state }
+        #expect(state.revision == (outlook == .needsOtherNode ? 2 : 3))
     }
 
     @Test func `a change that fails in all groups but the first is rolled back`() throws {
