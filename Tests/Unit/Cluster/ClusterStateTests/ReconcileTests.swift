@@ -154,10 +154,13 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
 
     @Test func `a larger decode group does not end the only prefill group without consent`() throws {
         var world = try enlargingDecode(restarts: 2)
-        let holdings = SchedulerInput(world.state, Observations(members: world.nodes), at: world.stamp).holdings
-        #expect(holdings[Role.prefill.group(0)]?.activity == .outdated)
-        world.run(for: .seconds(7200))
+        var states: [ReplicatedState] = []
+        world.run(for: .seconds(7200)) { states.append($0.state) }
         check(world)
+        // Until the new plan, prefill is outdated by its revision alone.
+        let planned = try #require(states.first { $0.current(of: Role.prefill.group(0))?.revision == $0.revision })
+        let holdings = SchedulerInput(planned, Observations(members: world.nodes), at: planned.lastStamp).holdings
+        #expect(holdings[Role.prefill.group(0)]?.activity == .outdated)
     }
 
     @Test func `a larger decode successor that has failed is not tried again without consent`() throws {
