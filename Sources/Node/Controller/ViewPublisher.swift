@@ -28,7 +28,9 @@ struct ViewPublisher: Sendable {
         let instances: [Instance]
         let taints: [Taint]
         let absent: Set<NodeID>
-        let voters: [NodeID]
+        let down: [InstanceID]
+        /// The voters without which no majority is left.
+        let neededVoters: [NodeID]
         let isPaused: Bool
     }
 
@@ -48,13 +50,14 @@ struct ViewPublisher: Sendable {
             return
         }
         let voters = cluster.view.votersHere
-        let basis = LossBasis(
-            epoch: state.epoch, instances: state.instances, taints: state.taints,
-            absent: Set(seen.absences.keys), voters: voters, isPaused: state.pause != nil)
-        guard basis != lossCosts?.basis else { return }
         let hasSpareVoter = (voters.count - 1) * 2 > cluster.view.participants.voters.count
+        let basis = LossBasis(
+            epoch: state.epoch, instances: state.instances, taints: state.taints, absent: Set(seen.absences.keys),
+            down: seen.instances.filter { $0.value.verdict.answers == .no }.keys.sorted(),
+            neededVoters: hasSpareVoter ? [] : voters, isPaused: state.pause != nil)
+        guard basis != lossCosts?.basis else { return }
         let nodes = SchedulerInput(state, seen, at: cluster.stamp)
-        let costs = LossCost.all(in: nodes) { lost in hasSpareVoter || !voters.contains(lost) }
+        let costs = LossCost.all(in: nodes) { !basis.neededVoters.contains($0) }
         lossCosts = (basis: basis, costs: costs)
     }
 

@@ -96,6 +96,30 @@ extension Cluster {
         #expect(try cluster.cost(.decode) == nil)
     }
 
+    @Test(arguments: 0..<4)
+    func `the cost of a loss falls when a spare has replaced a lost voter`(lost: Int) throws {
+        var cluster = try serving(.mixed, nodes: 4)
+        cluster.simulation.crashHost(lost)
+        cluster.pass(.seconds(120))
+        #expect(try cluster.status((lost + 1) % 4).lossCosts.map(\.outcome) == [.full])
+    }
+
+    @Test func `the cost of a loss falls when a group answers again`() throws {
+        let cluster = try serving(nodes: 5)
+        let leader = try #require(try cluster.machine(cluster.leader ?? 0).leadership.controller?.cluster)
+        var (publisher, steps) = (ViewPublisher(at: leader.now), StepQueue())
+        func outcomes(_ seen: Observations) -> [LossCost.Outcome]? {
+            publisher.forecast(leader, seen)
+            publisher.step(leader, conditions: Conditions(), withheld: [], address: nil, steps: &steps)
+            return publisher.shownView?.lossCosts.map(\.outcome)
+        }
+        let healthy = ReportReading(cluster: leader).nodes
+        var prefillIsDown = healthy
+        prefillIsDown.instances[leader.state.record(of: GroupName("prefill-0")).id] = InstanceFacts()
+        #expect(outcomes(prefillIsDown) == [.full, .outage])
+        #expect(outcomes(healthy) == [.full, .full])
+    }
+
     @Test func `a loss that takes the majority of the voters is not repaired`() throws {
         let cluster = try serving(nodes: 5)
         let machine = try cluster.machine(0)
