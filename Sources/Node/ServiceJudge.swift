@@ -121,7 +121,10 @@ struct ServiceJudge: NodePart {
             return isLost ? .nodeLost : .failure
         }
         if last?.kind == .nodeLost { return .nodeLost }
-        if last?.isOrdered == true { return last?.reason == .stopped ? .stopped : .change }
+        if let last, last.isOrdered {
+            guard absences(in: state.current(of: group)).isEmpty else { return .nodeLost }
+            return last.reason == .stopped ? .stopped : .change
+        }
         return state.plan?.unplaced(group) == nil ? nil : .noNodes
     }
 

@@ -64,6 +64,38 @@ import WireProtocol
         #expect((lasted - .seconds(1)...lasted + .seconds(1)).contains(booked), "\(booked) of \(lasted)")
     }
 
+    @Test func `an ordered outage is no longer planned when the load loses a node`() throws {
+        var cluster = try settled(.onePrefill, nodes: 5)
+        let leader = try #require(cluster.leader)
+        let lost = try #require(cluster.nodes(of: "decode-0").first { $0 != leader })
+        cluster.simulation.configuration.hangChance = 1
+        #expect(try cluster.ask(leader, .propose(.restart(GroupName("decode-0"), .atOnce))).isAccepted)
+        cluster.wait { (try? $0.group("decode-0", by: leader).generation) == 2 }
+        cluster.simulation.crashHost(lost)
+        cluster.wait { (try? $0.status(leader).service.cause) == .nodeLost }
+        #expect(try cluster.machine(leader).state.current(of: GroupName("decode-0"))?.generation.value == 2)
+    }
+
+    @Test func `the load of a new group stays planned after a short cut`() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 6) {
+            $0.deployment.policy.timing.unresponsiveAfter = .seconds(60)
+            $0.deployment.policy.timing.loadStall = .seconds(120)
+        }
+        cluster.settleAndRest()
+        let leader = try #require(cluster.leader)
+        cluster.simulation.configuration.loads = .seconds(60)...(.seconds(60))
+        var new = try #require(try cluster.machine(leader).state.deployment)
+        new.profile = new.profile.scaled(to: [.prefill: 2])
+        #expect(try cluster.ask(leader, .propose(.apply(new))).isAccepted)
+        cluster.pass(.seconds(5))
+        cluster.simulation.isolate(try #require(cluster.nodes(of: "prefill-1").first { $0 != leader }))
+        cluster.pass(.seconds(15))
+        cluster.simulation.repair { $0.network.heal() }
+        cluster.pass(.seconds(20))
+        #expect(try cluster.group("prefill-1", by: leader).generation == 1)
+        #expect(try cluster.status(leader).service.cause == .change)
+    }
+
     @Test func `a lost prefill node reduces the service until it returns`() throws {
         var cluster = try settled(.fourPrefills, nodes: 6)
         let lost = try cluster.nodes(of: "prefill-2")[0]
