@@ -76,6 +76,23 @@ import WireProtocol
         #expect(try cluster.machine(leader).state.current(of: GroupName("decode-0"))?.generation.value == 2)
     }
 
+    @Test func `the load of an ordered restart outlasts a cut below a quarter of a load`() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 5) { $0.deployment.policy.timing.loadStall = .seconds(600) }
+        cluster.settleAndRest()
+        let leader = try #require(cluster.leader)
+        cluster.simulation.configuration.loads = .seconds(120)...(.seconds(120))
+        // The first restart gives the measured load.
+        for seconds in [140, 10] {
+            #expect(try cluster.ask(leader, .propose(.restart(GroupName("decode-0"), .atOnce))).isAccepted)
+            cluster.pass(.seconds(seconds))
+        }
+        cluster.simulation.isolate(try #require(cluster.nodes(of: "decode-0").first { $0 != leader }))
+        cluster.pass(.seconds(25))
+        cluster.simulation.repair { $0.network.heal() }
+        cluster.pass(.seconds(20))
+        #expect(try cluster.group("decode-0", by: leader).generation == 3)
+    }
+
     @Test func `the load of a new group stays planned after a short cut`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 6) {
             $0.deployment.policy.timing.unresponsiveAfter = .seconds(60)
