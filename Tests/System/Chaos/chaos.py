@@ -133,10 +133,10 @@ class Test(Watch):
             hit |= {group["name"] for group in plan["groups"] if group["role"] == "prefill"}
         return frozenset(hit if fault.target == "engine" else hit | {"router", "router-1"})
 
-    def draw_faults(self, first, engines):
+    def draw_faults(self, first, engines, is_alone):
         """(fault, target) for one or two faults, which share no node."""
         drawn = [(first, self.draw_target(first, engines))]
-        if self.random.random() < self.options.pairs:
+        if not is_alone and self.random.random() < self.options.pairs:
             second = self.random.choice(self.kinds)
             target = self.draw_target(second, engines)
             if target and not nodes_of(target) & nodes_of(drawn[0][1]):
@@ -165,9 +165,9 @@ class Test(Watch):
         refused = acts[0].refused if len(acts) == 1 else None
         return next((act.problem for act in acts if act.problem), refused)
 
-    def round(self, number, first):
+    def round(self, number, first, is_alone):
         engines = self.cluster.engines()
-        drawn = self.draw_faults(first, engines)
+        drawn = self.draw_faults(first, engines, is_alone)
         if not drawn[0][1]:
             return None
         text = " and ".join(
@@ -245,12 +245,14 @@ class Test(Watch):
             self.kinds = [fault for fault in self.kinds if fault.target != "spare"]
         if not self.kinds:
             raise LabError("no fault is left to draw from; look at --only, --without and --nodes")
-        deck, number, problem = [], 0, None
+        # A rank must be named only after a single fault, and while no clock has jumped. Chance seldom gives that.
+        opening = [fault for fault in self.kinds if fault.names]
+        deck, number, problem = list(opening), 0, None
         while self.must_go_on() and number != self.options.rounds and not problem:
-            # Every kind of fault occurs once before any kind is repeated.
+            # Each later deck has every kind of fault once.
             deck = deck or self.random.sample(self.kinds, len(self.kinds))
             number += 1
-            problem = self.round(number, deck.pop())
+            problem = self.round(number, deck.pop(), is_alone=number <= len(opening))
         if self.unchecked() and not problem:
             problem = f"no case was checked for: {', '.join(self.unchecked())}"
         return [*filter(None, [problem]), *self.history.violations()]
