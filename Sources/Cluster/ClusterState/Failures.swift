@@ -23,6 +23,10 @@ extension ReplicatedState {
     /// Whether a new revision has failed to replace an instance. Its own service says nothing about those failures.
     func hasFailedSuccessor(_ old: Instance) -> Bool { old.revision != revision && hasFailed(old.name) }
 
+    func haveSuccessorsUsedBudget(_ old: Instance) -> Bool {
+        hasFailedSuccessor(old) && record(of: old.name).failures >= timing.restartBudget
+    }
+
     /// Only two things are ever given up: a launch that has never served, and the order to replace an instance that
     /// still serves.
     func mayGiveUp(_ group: GroupName) -> Bool {

@@ -102,12 +102,12 @@ extension ReplicatedState {
         }
     }
 
-    /// The same deployment with another strategy is a new order until the revision is proven. After that, only
+    /// The same deployment with another strategy is a new order until the rollout is over. After that, only
     /// `--at-once` makes it a new order.
     private func isDeployed(_ new: Deployment, with wanted: Strategy) -> Bool {
         guard new == deployment else { return false }
         if wanted == strategy { return true }
-        return provenRevision == revision && !wanted.isAtOnce
+        return isRolledOut && !wanted.isAtOnce
     }
 
     /// Another strategy is a new order, as long as the drain has something to move.

@@ -128,6 +128,11 @@ extension ReplicatedState {
     /// The newest revision that has served with all its roles. 0 if there is none.
     public var provenRevision: UInt64 { revisions.last(where: \.isProven)?.number ?? 0 }
 
+    /// Whether the revision in force is proven, and no instance of another one waits for its replacement.
+    var isRolledOut: Bool {
+        provenRevision == revision && running.allSatisfy { $0.revision == revision || $0.stage == .withdrawn }
+    }
+
     /// The deployments that run, are wanted, or would return in a rollback.
     public var liveDeployments: [Deployment] {
         let before = revisions.last { $0.isProven && $0.number < revision }
@@ -203,7 +208,7 @@ extension ReplicatedState {
         var old = deployment
         old?.policy = new.policy
         let changesOnlyPolicy = old == new
-        let keepsStrategy = changesOnlyPolicy && provenRevision != revision && !wanted.isAtOnce
+        let keepsStrategy = changesOnlyPolicy && !isRolledOut && !wanted.isAtOnce
         let fallback = keepsFallback(new) ? deployment?.profile : nil
         let givenUp = self.fallback.givenUp
         for group in plan?.groups ?? [] where isDownByFault(group) {

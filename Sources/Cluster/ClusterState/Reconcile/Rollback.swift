@@ -16,20 +16,21 @@ struct Rollback: Rules {
     func promote(_ next: inout ReplicatedState) {
         let last = state.revisions.count - 1
         guard !state.revisions[last].isGood, state.plan?.revision == state.revision,
-            state.running.allSatisfy(isRolledOut), !plannedGroups.contains(where: awaitsSuccessor),
+            state.running.allSatisfy(hasHadItsTurn), !plannedGroups.contains(where: awaitsSuccessor),
             !awaitsCauseOfFailure
         else { return }
         let servingByRole = deployment.profile.counts.filter { $0.groups > 0 }.map { count in
-            state.instances.filter { $0.takesTraffic && $0.role == count.role }
+            state.instances.filter { $0.takesTraffic && $0.role == count.role && $0.revision == state.revision }
         }
         guard servingByRole.allSatisfy({ $0.contains { hasAnswered($0) || seen.isUnverified } }) else { return }
         next.revisions[last].isProven = true
         next.revisions[last].isGood = servingByRole.allSatisfy { $0.contains(where: hasPassedTrial) }
     }
 
-    private func isRolledOut(_ instance: Instance) -> Bool {
+    /// Whether the group of an instance runs the change, or keeps failing with it.
+    private func hasHadItsTurn(_ instance: Instance) -> Bool {
         if instance.stage == .withdrawn { return true }
-        guard instance.revision == state.revision else { return false }
+        guard instance.revision == state.revision else { return state.haveSuccessorsUsedBudget(instance) }
         return !instance.isPending || state.record(of: instance.name).isFailing
     }
 

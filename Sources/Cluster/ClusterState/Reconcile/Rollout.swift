@@ -206,7 +206,7 @@ struct Rollout: Rules {
     /// Whether the revision works, but not on the spares. The next successor may then have the nodes of `old`.
     private func hasSuccessorsThatFailBeside(_ old: Instance) -> Bool {
         let record = state.record(of: old.name)
-        guard state.hasFailedSuccessor(old), record.failures >= timing.restartBudget else { return false }
+        guard state.haveSuccessorsUsedBudget(old) else { return false }
         guard !record.hasCurrent, state.pause == nil, !Succession(self).lacksConsent(toRetry: old) else { return false }
         let worksInPeer = state.current.contains {
             $0.role == old.role && $0.revision == state.revision && isInUse($0) && hasAnswered($0)

@@ -18,8 +18,8 @@ import Testing
     ]
 
     /// Changes the last role, and runs to the end of the trial or for three hours. The first `stops` successors of the
-    /// last group get SIGTERM after their load, before they answer a test.
-    private func change(stops: Int, budget: Int = 5, in world: inout World) throws {
+    /// last group get SIGTERM after their load, before they answer a test. Then `calm` passes without faults.
+    private func change(stops: Int, budget: Int = 5, calm: Duration = .seconds(1800), in world: inout World) throws {
         let group = try #require(world.state.plan?.groups.last { $0.role.isEngine }).name
         var new = try #require(world.state.deployment)
         new.profile.roles[new.profile.roles.count - 1].environment.append(NamedValue("CHANGED", "1"))
@@ -38,7 +38,7 @@ import Testing
             }
             world.run(for: .seconds(60))
         }
-        world.run(for: .seconds(1800))
+        world.run(for: calm)
     }
 
     @Test(arguments: twoGroups)
@@ -47,6 +47,24 @@ import Testing
         try change(stops: .max, in: &world)
         let isRolledOut = world.state.running.allSatisfy { $0.revision == 2 } && !world.state.hasTrial
         #expect(isRolledOut && world.client.isServed, "\(world.story)")
+    }
+
+    @Test(arguments: twoGroups)
+    func `a trial ends although a cordon keeps the failing group on its old revision`(layout: Layout) throws {
+        var world = try layout.world()
+        let old = try #require(world.state.workers.last { $0.role != .prefill })
+        world.give(.cordon(old.nodes[0], .cordon, Strategy()))
+        world.client.isJudging = false
+        try change(stops: .max, calm: .zero, in: &world)
+        #expect(!world.state.hasTrial && world.state.revision == 2, "\(world.story)")
+        #expect(world.state.instance(old.id)?.takesTraffic == true && world.client.isServed, "\(world.story)")
+
+        // The rollout is not over, so an operator can still give it another strategy.
+        let new = try #require(world.state.deployment)
+        #expect(world.state.holds(.apply(new, Strategy(mayInterrupt: true))) == nil)
+        world.give(.uncordon(old.nodes[0]))
+        world.run(for: .seconds(3600))
+        #expect(world.state.running.allSatisfy { $0.revision == 2 }, "\(world.story)")
     }
 
     @Test(arguments: twoGroups, [false, true])
