@@ -199,9 +199,9 @@ private struct TestRequest: Encodable {
 
     init(_ call: CanaryCall, prefix: String, bootstrap: Endpoint?) {
         let question = TestQuestion.all[call.question]
-        let repetitions = call.isLong == true ? TestQuestion.longRepetitions : call.repetitions
+        let words = call.isLong == true ? TestQuestion.longPrompt : call.repetitions.map(question.prompt)
         extraKey = call.isLong == true ? String(UInt64.random(in: 0 ... .max), radix: 16) : nil
-        text = repetitions.map { prefix + question.prompt(repetitions: $0) } ?? question.prompt()
+        text = words.map { prefix + $0 } ?? question.prompt()
         (bootstrapHost, bootstrapPort) = (bootstrap?.host, bootstrap?.port)
         bootstrapRoom = bootstrap.map { _ in
             Int64.random(in: 1..<1 << 52) * Int64(CanaryCall.slotLimit) + Int64(call.slot % CanaryCall.slotLimit)

@@ -7,7 +7,7 @@ from lab import chat, expect, isolate, wait_for
 from lab.engines import SGLang
 from lab.service import Service
 
-# A long test has 2,160 tokens. The short tests and the chats here have far fewer.
+# A long test has 2,163 tokens. The short tests and the chats here have far fewer.
 LONG_TOKENS, CHAT_WORDS = 2048, 1000
 ARGUMENTS = {"--disable-radix-cache": None, "--chunked-prefill-size": 4096}
 

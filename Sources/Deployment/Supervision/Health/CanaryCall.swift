@@ -22,7 +22,7 @@ public struct CanaryCall: Codable, Hashable, Sendable {
     public var prefillRank: Int?
     /// How often the prompt repeats its words. A leader of 2.0.0 sends nil, and means three times without a prefix.
     public var repetitions: Int?
-    /// Whether the prompt has ``TestQuestion/longRepetitions``, and must miss the prefix cache.
+    /// Whether the prompt is ``TestQuestion/longPrompt``, and must miss the prefix cache.
     public var isLong: Bool?
     /// Whether to read the signs, and send no request. An agent of 2.1.0 drops both members, and sends a short test.
     public var readsOnly: Bool?
@@ -98,8 +98,8 @@ public struct CanaryAnswer: Codable, Hashable, Sendable {
     }
 }
 
-/// A prompt that repeats a few words. Every language model continues it with these words, by so wide a margin that
-/// inexact arithmetic does not matter. Decode finds the words only in the cache that prefill has sent.
+/// A prompt that repeats a few words. Even a small language model continues it with these words. Decode finds the
+/// words only in the cache that prefill has sent.
 public struct TestQuestion: Sendable {
     let words: [String]
 
@@ -108,10 +108,8 @@ public struct TestQuestion: Sendable {
         ["book", "rain", "king", "salt", "blue", "car"],
     ].map(TestQuestion.init)
 
-    /// The question of a long test. Its 2,160 tokens are more than the `index_topk` of GLM-5, which is 2,048. Only
-    /// then does sparse attention select tokens.
+    /// The question of a long test.
     static let long = 2
-    public static let longRepetitions = 360
 
     /// The right answer to each question, and then that to the long test.
     public static let knownAnswers = (all + [all[long]]).map(\.knownAnswer)

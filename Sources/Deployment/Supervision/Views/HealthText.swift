@@ -6,6 +6,15 @@ extension TestQuestion {
     public func prompt(repetitions: Int = repetitionRange.lowerBound) -> String {
         Array(repeating: words, count: repetitions).joined().joined(separator: " ")
     }
+
+    /// Its 2,163 tokens are more than the `index_topk` of GLM-5, which is 2,048. Only then does sparse attention select
+    /// tokens. A changing letter follows each repetition. Without it, SmolLM2-135M skips a word. With it, the logit of
+    /// each right word leads by more than 5. A rehearsal engine continues only a prompt of three equal parts.
+    public static let longPrompt: String = {
+        let letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZ".map(String.init)
+        let third = (0..<103).flatMap { all[long].words + [letters[$0 % letters.count]] }
+        return (third + third + third).joined(separator: " ")
+    }()
 }
 
 extension CanaryFinding {
