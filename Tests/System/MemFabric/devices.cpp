@@ -66,7 +66,11 @@ void hybm_export_info_free(hybm_exchange_info *) {}
 hybm_mem_slice_t hybm_register_local_memory(hybm_entity_t entity, const void *address, uint64_t size, uint32_t) {
     return new Slice{.rank = static_cast<Slice *>(entity)->rank, .address = uint64_t(address), .size = size};
 }
+#ifdef HYBM_GET_SLICE_GVA
+void *hybm_get_slice_va(hybm_entity_t, hybm_mem_slice_t slice, uint32_t) {
+#else
 void *hybm_get_slice_va(hybm_entity_t, hybm_mem_slice_t slice) {
+#endif
     return reinterpret_cast<void *>(static_cast<Slice *>(slice)->address);
 }
 uint64_t hybm_get_slice_size(hybm_entity_t, hybm_mem_slice_t slice) { return static_cast<Slice *>(slice)->size; }
