@@ -89,13 +89,3 @@ public enum NodeNote: WireDocument, Hashable, Sendable {
     /// Its state differs from the leader's, and it has not got the leader's snapshot yet.
     case differingState
 }
-
-/// Why the leader makes no plan.
-public enum PlanWait: Codable, Hashable, Sendable {
-    case firstReport(NodeID)
-    /// Engines run that the agreed state does not know, and these hosts without an agent may run more.
-    case runningEngines([NodeID], until: WallTime)
-    /// The deployment does not fit without these nodes.
-    case absentNodes([NodeID], until: WallTime)
-    case invalid(ValidationError)
-}

@@ -90,10 +90,18 @@ public enum Deadline: Hashable, Sendable {
     }
 
     case after(Duration, then: NextStep)
-    /// It ends with a load, a test or a request, which has a limit of its own.
+    /// It ends with a load, a test, a request or another wait, which has a limit of its own.
     case inherited
     /// Only an operator can give the consent or the nodes.
     case needsOperator
+
+    /// The time until the next step, for a wait that has lasted `elapsed`. Nil if the wait has no time of its own.
+    public func remaining(after elapsed: Duration) -> Duration? {
+        if case .after(let limit, _) = self { max(limit - elapsed, .zero) } else { nil }
+    }
+
+    /// The one rule that expires a ``GroupWait``.
+    public func hasCome(after elapsed: Duration) -> Bool { remaining(after: elapsed) == .zero }
 }
 
 extension Limits {
@@ -109,8 +117,8 @@ extension Limits {
         case .gateFinding: .after(gate, then: .replaceLaunch)
         case .interruption, .spare, .unplaced, .store(_, isStopped: true, _), .lostLaunch(_, _, .startOrder):
             .needsOperator
-        case .lostLaunch: .after(Self.adoption, then: .proceed)
-        case .examination, .admission, .store, .storeSharer, .role, .turn, .service, .lent: .inherited
+        case .lostLaunch(_, _, .holders): .after(Self.adoption, then: .proceed)
+        case .examination, .admission, .store, .storeSharer, .role, .turn, .service, .lent, .lostLaunch: .inherited
         }
     }
 }

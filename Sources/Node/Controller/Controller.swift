@@ -75,7 +75,7 @@ struct Controller: Sendable {
         seen.isIdle = idle.isIdle
         let decision = reconciler.reconcile(cluster.state, seen, at: cluster.stamp)
         instanceFacts = seen.instances
-        planWait = planWait(decision, seen)
+        planWait = decision.planWait
         decisionDue = decision.dueIn.map { cluster.now + $0 }
         gates.examine(for: decision, cluster, conditions: conditions, steps: &steps, using: &generator)
         conditions.update(cluster, decision, seen, observer, gates, steps: &steps)
@@ -139,16 +139,6 @@ struct Controller: Sendable {
             let wasSuspect = cluster.state.taints.contains { $0.node == taint.node && $0.isSuspicion }
             guard !wasSuspect else { continue }
             steps.log(.warning, "\(taint.node) is passed over where another node can run a rank: \(taint.cause.text)")
-        }
-    }
-
-    private func planWait(_ decision: Decision, _ seen: Observations) -> PlanWait? {
-        switch decision.planWait {
-        case .invalid(let error): return .invalid(error)
-        case .absentNodes:
-            let absent = seen.members.map(\.node).filter { seen.absences[$0] != nil }
-            return .absentNodes(absent, until: (cluster.wall + (cluster.timing.planGrace - seen.unplannedFor)).second)
-        case nil: return OrphanGenerations(cluster: cluster).waitBeforeFirstPlan
         }
     }
 

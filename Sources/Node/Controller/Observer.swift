@@ -169,7 +169,11 @@ struct ReportReading: ClusterReader {
         }
         seen.orphans = orphans.all
         seen.addressHolder = addressHolder.map { ($0.nodes[0], report(of: $0)?.address == .held) }
-        seen.awaitsEngines = orphans.waitBeforeFirstPlan != nil
+        if state.plan == nil {
+            let inReach = seen.unreported.filter { seen.absences[$0] == nil }
+            if now < cluster.planGraceEnd { seen.awaitedReporter = inReach.min() }
+            seen.hasUnplannedEngines = reports.all.values.contains { $0.shards.contains { !$0.state.isOver } }
+        }
         seen.hasClusterNumber = view.participants.cluster != nil
         seen.leadsFor = cluster.leadsFor
         addOtherKeys(to: &seen)

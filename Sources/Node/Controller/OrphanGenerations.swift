@@ -18,13 +18,7 @@ struct OrphanGenerations: ClusterReader {
     private static let generationLimit: UInt64 = 1 << 53
 
     /// Sorted by group.
-    var all: [Orphan] {
-        orphanGroups.compactMap(orphan(of:)).map { found in
-            var orphan = found
-            orphan.silent = silentHolders(besides: found)
-            return orphan
-        }
-    }
+    var all: [Orphan] { orphanGroups.compactMap(orphan(of:)) }
 
     /// The orphan of a group, according to the newest reports. Nil if there is none, or if the agreed generation runs.
     private func orphan(of group: GroupName) -> Orphan? {
@@ -65,37 +59,6 @@ struct OrphanGenerations: ClusterReader {
         let unknown = names.filter { !known.contains($0) }
         let admitted = unknown.prefix(max(0, Self.groupLimit - state.groups.count))
         return names.filter { known.contains($0) || admitted.contains($0) }
-    }
-
-    /// Why the first plan must wait: engines may already run, and it must know them. If engines run that the agreed
-    /// state does not know, all nodes lost their disks. A host without an agent may then run more of them.
-    var waitBeforeFirstPlan: PlanWait? {
-        guard state.plan == nil else { return nil }
-        if now < cluster.planGraceEnd {
-            let silent = view.contacts.names.first { absentSince($0) == nil && reports[$0] == nil }
-            if let silent { return .firstReport(silent) }
-        }
-        let hostsWithoutAgent = view.contacts.names.filter { view.hostAnswers($0) }
-        let deadline = cluster.reportTimes.since + Limits.adoption
-        guard !hostsWithoutAgent.isEmpty, now < deadline, isAnyShardRunning else { return nil }
-        return .runningEngines(hostsWithoutAgent, until: wall.second(of: deadline, at: now))
-    }
-
-    private var isAnyShardRunning: Bool {
-        reports.all.values.contains { report in report.shards.contains { !$0.state.isOver } }
-    }
-
-    /// The nodes that may hold the other ranks of an orphan generation. The leader waits for a node without an agent if
-    /// rank 0 runs or if the node's host answers. The engine may serve, and loading it again may take longer than this
-    /// wait.
-    private func silentHolders(besides orphan: Orphan) -> [NodeID] {
-        view.contacts.names.filter { node in
-            guard reports[node] == nil else { return false }
-            guard let absentSince = absentSince(node) else { return true }
-            guard now - absentSince < Limits.adoption else { return false }
-            let isMasterRunning = orphan.holders[.master] != nil
-            return isMasterRunning || view.hostAnswers(node)
-        }
     }
 
     // MARK: - Engines of another cluster

@@ -35,9 +35,14 @@ struct AdoptionRules: Rules {
         }
         let role = plan.wanted.first { $0.name == name }?.role
         let isWhole = hasAllRanks(orphan, as: role)
-        guard isWhole || orphan.silent.isEmpty else { return .holders(orphan.silent) }
-        if let owner = plan.storeOwner, owner != name, plan.group(name)?.store != nil, mayHaveOrphan(owner) {
-            return .storeOwner(owner)
+        if !isWhole {
+            // If rank 0 runs, the engine may serve, and loading it again may take longer than this wait.
+            let holders = awaitedNodes(for: orphan, includingSilentHosts: orphan.holders[.master] != nil)
+            guard holders.isEmpty else { return .holders(holders) }
+        }
+        if let owner = plan.storeOwner, owner != name, plan.group(name)?.store != nil {
+            let mayHaveOrphan = state.record(of: owner).generation == .none && !awaitedNodes(for: orphan).isEmpty
+            if hasOrphan(owner) || mayHaveOrphan { return .storeOwner(owner) }
         }
         // The next plan places an engine where it runs. It does the same for a router if the node may keep it.
         let isMisplaced = isWhole && assignment(of: orphan) == nil && role?.isEngine == true
@@ -57,13 +62,13 @@ struct AdoptionRules: Rules {
         return runs ? planned : nil
     }
 
-    /// Whether a group has an orphan, or may have one on a host whose agent has not reported yet.
-    private func mayHaveOrphan(_ name: GroupName) -> Bool {
-        if hasOrphan(name) { return true }
-        guard state.record(of: name).generation == .none else { return false }
-        return seen.unreported.contains { node in
+    /// The nodes that have not reported, and may run engines that an orphan needs.
+    private func awaitedNodes(for orphan: Orphan, includingSilentHosts: Bool = false) -> [NodeID] {
+        seen.unreported.sorted().filter { node in
             guard let absence = seen.absences[node] else { return true }
-            return absence.hostAnswers && !situation.hasPassed(Limits.adoption, absence.duration)
+            guard absence.hostAnswers || includingSilentHosts else { return false }
+            let wait = GroupWait.lostLaunch(orphan.id.group, orphan.id.generation, .holders([node]))
+            return !isOver(wait, of: orphan.id.group, after: absence.duration)
         }
     }
 }

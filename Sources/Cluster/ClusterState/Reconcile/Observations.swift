@@ -33,8 +33,10 @@ public struct Observations: Sendable {
     public var orphans: [Orphan] = []
     /// The node that holds the floating address, and whether it can redirect it to a second router.
     public var addressHolder: (node: NodeID, canRedirect: Bool)?
-    /// Whether nodes that may run engines have not reported yet. The first plan must know these engines.
-    public var awaitsEngines = false
+    /// Before the first plan: a node in reach that has not reported to a new leader. The plan must know its engines.
+    public var awaitedReporter: NodeID?
+    /// Before the first plan: whether engines run. All nodes have then lost their disks.
+    public var hasUnplannedEngines = false
     /// An engine is launched with the number of its cluster, which survives even if the record of the launch is lost.
     public var hasClusterNumber = true
     /// How long this leader has led.
@@ -158,9 +160,9 @@ public enum Gate: Sendable {
 
         public init(obstacles: [GateFinding] = []) { self.obstacles = obstacles }
 
-        /// Whether the gate has blocked the group on exactly these nodes for so long.
-        func hasBlocked(_ nodes: [NodeID], for time: Duration) -> Bool {
-            !obstacles.isEmpty && nodes.allSatisfy { blockedFor[$0, default: .zero] >= time }
+        /// How long the gate has blocked the group on exactly these nodes. Nil without an obstacle.
+        func block(of nodes: [NodeID]) -> Duration? {
+            obstacles.isEmpty ? nil : nodes.map { blockedFor[$0, default: .zero] }.min()
         }
     }
 
@@ -221,8 +223,6 @@ public struct Orphan: Hashable, Sendable {
     public var holders: [NodeRank: NodeID] = [:]
     /// The cluster that launched it, if that is not this one.
     public let cluster: ClusterNumber?
-    /// The nodes that have not reported, and may hold its other ranks.
-    public var silent: [NodeID] = []
 
     public init(_ id: InstanceID, of cluster: ClusterNumber?) {
         self.id = id

@@ -6,6 +6,16 @@ public import Planning
 import Profiles
 import Supervision
 
+/// Why the leader makes no plan.
+public enum PlanWait: Codable, Hashable, Sendable {
+    case firstReport(NodeID)
+    /// Engines run that the agreed state does not know, and these hosts without an agent may run more.
+    case runningEngines([NodeID], until: WallTime)
+    /// The deployment does not fit without these nodes.
+    case absentNodes([NodeID], until: WallTime)
+    case invalid(ValidationError)
+}
+
 /// What the scheduler says about the agreed plan. `Reconciler` asks before it runs the rules, because many rules act
 /// only on a current plan.
 struct PlanProposal {
@@ -13,9 +23,7 @@ struct PlanProposal {
         /// The agreed plan is the one that the scheduler would make now.
         case current
         case new(Plan)
-        /// The first plan must know the engines that already run. See `Observations.awaitsEngines`.
-        case awaitsEngines
-        case waits(Decision.PlanWait)
+        case waits(PlanWait)
     }
 
     let outcome: Outcome
@@ -26,7 +34,7 @@ struct PlanProposal {
         if case .current = outcome { true } else { false }
     }
 
-    var wait: Decision.PlanWait? {
+    var wait: PlanWait? {
         if case .waits(let reason) = outcome { reason } else { nil }
     }
 }
@@ -40,10 +48,7 @@ struct PlanRules: Rules {
         let candidates = nodes.candidates()
         var plan = situation.schedule(deployment, on: candidates, keeping: nodes.holdings(on: candidates))
         plan.revision = state.revision
-        if state.plan == nil {
-            if seen.awaitsEngines { return PlanProposal(outcome: .awaitsEngines) }
-            if awaitsLateNodes(plan) { return PlanProposal(outcome: .waits(.absentNodes)) }
-        }
+        if state.plan == nil, let wait = wait(beforeFirst: plan) { return PlanProposal(outcome: .waits(wait)) }
         // An absent node becomes unusable after some time, even if nothing else happens.
         for (node, absence) in seen.absences {
             situation.decideAgain(at: nodes.patience(with: node), elapsed: absence.duration)
@@ -59,11 +64,19 @@ struct PlanRules: Rules {
         next.replan(plan, stamp)
     }
 
-    /// Whether the first plan lacks nodes that may still join within `planGrace`.
-    private func awaitsLateNodes(_ plan: Plan) -> Bool {
-        let hasAbsentMember = nodes.members.contains { seen.absences[$0.node] != nil }
-        guard !plan.unplaced.isEmpty, hasAbsentMember else { return false }
-        return !situation.hasPassed(timing.planGrace, seen.unplannedFor)
+    /// The first plan must know the engines that already run, and waits for missing nodes that may only be late.
+    private func wait(beforeFirst plan: Plan) -> PlanWait? {
+        func pendingDeadline(_ limit: Duration) -> WallTime? {
+            situation.hasPassed(limit, seen.unplannedFor) ? nil : (stamp.wall + (limit - seen.unplannedFor)).second
+        }
+        if let node = seen.awaitedReporter { return .firstReport(node) }
+        let hostsWithoutAgent = seen.absences.filter(\.value.hostAnswers).keys.sorted()
+        if seen.hasUnplannedEngines, !hostsWithoutAgent.isEmpty, let deadline = pendingDeadline(Limits.adoption) {
+            return .runningEngines(hostsWithoutAgent, until: deadline)
+        }
+        let absent = nodes.members.map(\.node).filter { seen.absences[$0] != nil }
+        guard !plan.unplaced.isEmpty, !absent.isEmpty else { return nil }
+        return pendingDeadline(timing.planGrace).map { .absentNodes(absent, until: $0) }
     }
 
     private func outcome(of plan: Plan) -> PlanProposal.Outcome {

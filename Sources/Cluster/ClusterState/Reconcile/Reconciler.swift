@@ -115,13 +115,6 @@ public struct Reconciler: Sendable {
 
 /// The result of `reconcile`.
 public struct Decision: Sendable {
-    /// Why there is no plan, or no new one.
-    public enum PlanWait: Hashable, Sendable {
-        /// The first plan lacks nodes that may only be late.
-        case absentNodes
-        case invalid(ValidationError)
-    }
-
     /// The state to commit. Nil if nothing must change now.
     public internal(set) var next: ReplicatedState?
     /// What each group without a current instance waits for.

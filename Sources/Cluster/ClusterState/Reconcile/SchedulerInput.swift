@@ -112,8 +112,12 @@ public struct SchedulerInput: Sendable {
         // A router that runs on without its agent must not keep an engine from another node.
         let keeps = running.contains { $0.role != .router || !holdsEngine(node) }
         if isRecent || keeps { return closed(ordered) }
+        let isAwaited = state.ranks(of: node).contains { held in
+            let wait = GroupWait.absentRank(RankPlace(held.rank, on: node), nil)
+            return !state.limits(of: held.group).deadline(of: wait).hasCome(after: absence.duration)
+        }
         // A spare may take the rank already, because that ends nothing.
-        return absence.duration < patience(with: node) ? .draining : .unusable
+        return isAwaited ? .draining : .unusable
     }
 
     private func eligibility(ofSuspectOrOccupied node: NodeID, ordered: Candidate.Eligibility) -> Candidate.Eligibility

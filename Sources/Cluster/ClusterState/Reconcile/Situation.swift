@@ -92,8 +92,9 @@ extension Rules {
     /// Whether the launch gate has blocked a group on its planned nodes for too long. Only an examination ends this
     /// wait, so the leader need not wake at its deadline.
     func isBlockedTooLong(_ group: Assignment) -> Bool {
-        guard let examination = seen[group.name].gate.examination else { return false }
-        return examination.hasBlocked(group.nodes, for: Limits(timing).gate)
+        let gate = seen[group.name].gate
+        guard let time = gate.examination?.block(of: group.nodes), let wait = gate.obstacle() else { return false }
+        return Limits(timing).deadline(of: wait).hasCome(after: time)
     }
 
     /// Whether the last failure of a group may still prove to be the loss of a node. Rank 0 can end before the leader
@@ -112,8 +113,9 @@ extension Rules {
 
     /// Whether the deadline of a wait has come. The status shows the same deadline.
     func isOver(_ wait: GroupWait, of group: GroupName, after elapsed: Duration) -> Bool {
-        guard case .after(let limit, _) = state.limits(of: group).deadline(of: wait) else { return false }
-        return situation.hasPassed(limit, elapsed)
+        let deadline = state.limits(of: group).deadline(of: wait)
+        if let rest = deadline.remaining(after: elapsed) { situation.decideAgain(at: rest, elapsed: .zero) }
+        return deadline.hasCome(after: elapsed)
     }
 
     /// How long an instance has been in its stage.

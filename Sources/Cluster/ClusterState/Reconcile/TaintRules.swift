@@ -115,7 +115,7 @@ struct TaintRules: Rules {
         let interval = timing.obstacleLimit / 2
         let isBetweenNodes = found.obstacles.contains { $0.node == nil || !$0.isAboutWeightsOrVersions }
         guard group.role.isEngine, isBetweenNodes else { return }
-        guard found.hasBlocked(group.nodes, for: interval),
+        guard let time = found.block(of: group.nodes), time >= interval,
             state.isFallbackOrReturn || state.isLaunchProven(of: group.name)
         else { return }
         let lastFailure = state.record(of: group.name).ends.evidence.last?.time

@@ -79,6 +79,37 @@ import Testing
         return reconciler.reconcile(world.state, seen, at: stamp).next ?? world.state
     }
 
+    @Test(arguments: [(599, false), (600, true)])
+    func `a new leader continues the wait for the ranks of a lost launch`(seconds: Int, isOver: Bool) throws {
+        let world = try withSpare.world()
+        let decode = try #require(world.state.current(of: Role.decode.group(0)))
+        var orphan = Orphan(InstanceID(decode.name, Generation(7)), of: nil)
+        orphan.holders[.master] = decode.nodes[0]
+        var (leader, reconciler) = (world.leader, Reconciler())
+        var seen = leader.observe(world)
+        seen.leadsFor = .zero
+        seen.orphans = [orphan]
+        seen.unreported = [decode.nodes[1]]
+        seen.absences[decode.nodes[1]] = Absence(for: .seconds(seconds), hostAnswers: true)
+        let reason = reconciler.reconcile(world.state, seen, at: world.stamp).waits[decode.name]?.reason
+        let wait = GroupWait.lostLaunch(decode.name, orphan.id.generation, .holders([decode.nodes[1]]))
+        #expect((reason != .waits(wait)) == isOver)
+    }
+
+    @Test(arguments: [(599, false), (600, true)])
+    func `a new leader continues the wait for the engines of a lost cluster`(seconds: Int, isOver: Bool) throws {
+        let world = try withSpare.world()
+        var (state, seen, reconciler) = (ReplicatedState(), Observations(members: world.nodes), Reconciler())
+        state.seed(try #require(world.state.deployment), from: Self.node, world.stamp)
+        seen.leadsFor = .zero
+        seen.hasUnplannedEngines = true
+        seen.absences[Self.node] = Absence(for: .zero, hostAnswers: true)
+        seen.unplannedFor = .seconds(seconds)
+        let decision = reconciler.reconcile(state, seen, at: world.stamp)
+        #expect((decision.next?.plan != nil) == isOver)
+        #expect(isOver || decision.dueIn == .seconds(1))
+    }
+
     @Test func `stalls that add up roll a change back`() throws {
         var (world, decode) = try worldOnTrial()
         for _ in 1...5 where world.state.revision == 2 {
