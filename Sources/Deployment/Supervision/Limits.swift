@@ -26,7 +26,7 @@ public struct Limits: Hashable, Sendable {
     public var hangWithoutProof: Duration { max(timing.unresponsiveAfter * 5, oneLoad) }
     /// A group serves without a break. Then its failures no longer count.
     public var steadiness: Duration { max(timing.settleAfter, oneLoad) }
-    /// A group is ejected. Then its next test decides whether it returns or ends.
+    /// Its tests keep a loaded group from the routers. Then its next test decides whether it gets requests or ends.
     public var ejection: Duration { hangWithoutProof + timing.settleAfter }
     /// Nodes have booted, and others are still absent. Then the fallback may begin.
     public var lateBoot: Duration { max(timing.planGrace, patience) }

@@ -220,8 +220,7 @@ struct Client {
     /// What keeps the cluster from being whole.
     private func lack(of wanted: Deployment, in world: World) -> String? {
         let healthy = healthyNodes(in: world)
-        let isChangeInUse = isServed && !world.state.isFallback
-        if isChangeInUse, world.state.hasTrial { return "the trial of a change does not end" }
+        if isServed, world.state.hasTrial, !world.excuses(.changeHasNotRun) { return "the trial does not end" }
         guard healthy >= wanted.profile.leastNodes, !world.excuses(.defectIsHidden, .agentIsAway) else { return nil }
         guard isServed else { return "the client has no answer" }
         if world.excuses(.returnsHaveFailed) { return nil }

@@ -17,6 +17,8 @@ enum Excuse {
     /// A fault has hit a change before it was good. Nobody can tell that from a bad change, so the order may be taken
     /// back.
     case faultHitChange
+    /// A fallback cannot show that a change of the wanted profile is good.
+    case changeHasNotRun
     /// A defect shows only by failures. Each attempt to find it costs a load, also after each return from a fallback.
     case defectIsHidden
     /// Without its agent, a node tests nothing, and its router learns nothing.
@@ -47,6 +49,7 @@ enum Excuse {
             return lacksNodes
                 || world.held.contains(.interruption) && world.client.hasRefusedInterruption
         case .faultHitChange: return world.client.hadFaultSinceOrder
+        case .changeHasNotRun: return world.state.isFallback
         case .defectIsHidden: return !world.defects.isEmpty
         case .changeMayBeSlower: return Set(world.state.running.map(\.revision)).count > 1
         case .returnsHaveFailed:

@@ -104,11 +104,14 @@ struct HealthRules: Rules {
     private func mayReturn(_ ejected: Instance) -> Bool {
         let isRoleServed = state.workers.contains { $0.role == ejected.role && seen[$0].verdict.answers != .no }
         guard hasTests, isRoleServed else { return true }
-        return seen[ejected].verdict.showsAnswers && (seen[ejected].badTime.isLow || isEjectedTooLong(ejected))
+        return seen[ejected].verdict.showsAnswers && (seen[ejected].badTime.isLow || isKeptOutTooLong(ejected))
     }
 
-    private func isEjectedTooLong(_ instance: Instance) -> Bool {
-        instance.isEjected && situation.hasPassed(state.limits(of: instance.name).ejection, timeInStage(instance))
+    /// A successor may need other successors for its tests, so its time begins when the last of them has loaded.
+    private func isKeptOutTooLong(_ instance: Instance) -> Bool {
+        guard instance.isEjected || instance.stage == .testing else { return false }
+        let tested = instance.isEjected ? [instance] : state.instances.filter { $0.stage == .testing }
+        return situation.hasPassed(state.limits(of: instance.name).ejection, tested.map(timeInStage).min() ?? .zero)
     }
 
     // MARK: - Ends
@@ -136,9 +139,9 @@ struct HealthRules: Rules {
         }
     }
 
-    /// Whether failed tests now end an ejection. A new leader first needs results of its own.
+    /// Whether a failed test now ends an instance, also without bad time. A new leader first needs results of its own.
     private func isPastDeadline(_ instance: Instance) -> Bool {
-        seen.leadsFor >= timing.stableView && isEjectedTooLong(instance)
+        seen.leadsFor >= timing.stableView && isKeptOutTooLong(instance)
     }
 
     /// If every group of a role keeps failing on the same suspects, each may have one bad node. The scheduler can

@@ -41,10 +41,10 @@ struct Rollback: Rules {
         return state.isWanted(group.name) && !hasFailedOrIsBlocked(group)
     }
 
-    /// The trial has a deadline, because short stalls or an absent agent may hide steady service for ever.
+    /// The trial has a deadline, because short stalls, a bad path or an absent agent may hide steady service for ever.
     private func hasPassedTrial(_ instance: Instance) -> Bool {
         let verdict = seen[instance].verdict
-        guard hasAnswered(instance), verdict.isHealthy, seen[instance].badTime.isLow else { return false }
+        guard hasAnswered(instance), verdict.answers == .yes, seen[instance].badTime.isLow else { return false }
         if let time = verdict.steadyFor, situation.hasPassed(timing.settleAfter, time) { return true }
         return situation.hasPassed(Limits(timing).trial, timeOnTrial(instance))
     }

@@ -110,6 +110,37 @@ import Testing
         #expect(isOver || decision.dueIn == .seconds(1))
     }
 
+    /// A group that passes with another partner gets no bad time.
+    private func badPath(of instance: Instance, in world: World) -> HealthVerdict {
+        var finding = CanaryFinding(route: [instance.name], .timeout, .otherServes, since: world.stamp.wall)
+        finding.isPartial = true
+        return .failing(finding)
+    }
+
+    @Test(arguments: [(60, false), (900, true)])
+    func `a trial ends although one path fails`(seconds: Int, isOver: Bool) throws {
+        let (world, decode) = try worldOnTrial()
+        let next = state(of: world, after: seconds) {
+            $0.trialFor = .seconds(seconds)
+            $0.instances[decode.id]?.verdict = badPath(of: decode, in: world)
+        }
+        #expect(next.hasTrial != isOver)
+    }
+
+    @Test(arguments: [(60, false), (900, true)])
+    func `a successor ends if one path keeps it from the routers`(seconds: Int, isOver: Bool) throws {
+        var world = try Layout(shape: "1P1D", nodes: 6, memfabric: "1.1.3").world()
+        world.give(try #require(Change.lastRole.order(in: world, Strategy(mayInterrupt: false))))
+        var found: World?
+        world.run(for: .seconds(600)) { step in
+            if step.state.current(of: Role.decode.group(0))?.stage == .testing { found = found ?? step }
+        }
+        let loaded = try #require(found)
+        let new = try #require(loaded.state.current(of: Role.decode.group(0)))
+        let next = state(of: loaded, after: seconds) { $0.instances[new.id]?.verdict = badPath(of: new, in: loaded) }
+        #expect((next.current(of: new.name) == nil) == isOver)
+    }
+
     @Test func `stalls that add up roll a change back`() throws {
         var (world, decode) = try worldOnTrial()
         for _ in 1...5 where world.state.revision == 2 {
