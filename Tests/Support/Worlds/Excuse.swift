@@ -17,7 +17,7 @@ enum Excuse {
     /// A fault has hit a change before it was good. Nobody can tell that from a bad change, so the order may be taken
     /// back.
     case faultHitChange
-    /// A fallback cannot show that a change of the wanted profile is good.
+    /// Nothing shows that a change is good while a fallback serves, or while one of its roles waits for nodes.
     case changeHasNotRun
     /// A defect shows only by failures. Each attempt to find it costs a load, also after each return from a fallback.
     case defectIsHidden
@@ -44,12 +44,15 @@ enum Excuse {
             } || world.absences.values.contains { isNew($0.time.lowerBound, Leader.noticeTime * 2) }
         case .interruptionIsAccepted: return world.client.acceptsInterruption
         case .fallbackEnds: return world.engines.values.contains(where: world.client.isOfFallback)
+        case .changeHasNotRun:
+            let placed = world.state.plan?.groups.map(\.role) ?? []
+            let lacksRole = world.state.plan?.unplaced.contains { !placed.contains($0.role) } == true
+            return world.excuses(.fallbackEnds) || lacksRole && world.excuses(.nodesAreMissing)
         case .orderLacksConsent:
             let lacksNodes = world.held.contains { if case .unplaced = $0 { true } else { $0 == .spare } }
             return lacksNodes
                 || world.held.contains(.interruption) && world.client.hasRefusedInterruption
         case .faultHitChange: return world.client.hadFaultSinceOrder
-        case .changeHasNotRun: return world.state.isFallback
         case .defectIsHidden: return !world.defects.isEmpty
         case .changeMayBeSlower: return Set(world.state.running.map(\.revision)).count > 1
         case .returnsHaveFailed:
