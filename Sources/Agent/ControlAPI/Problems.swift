@@ -63,6 +63,9 @@ public struct ProblemsAnswer: Codable, Sendable {
                     """,
                 ]
             }
+            problem.sentences += status.cordonedNodes(ofPredecessorOf: group.name).map {
+                "The old generation serves on \($0). A new one may use that node after: glm-agent uncordon \($0)"
+            }
             all.append(problem)
         }
         all += status.groups.filter { $0.tests != .pending || status.unverified != nil }.compactMap(Problem.ofTests)
@@ -78,6 +81,11 @@ public struct ProblemsAnswer: Codable, Sendable {
 
 extension ClusterStatus {
     fileprivate func explains(_ group: String?) -> Bool { briefing?.groups.contains { $0 == group } == true }
+
+    fileprivate func cordonedNodes(ofPredecessorOf group: String) -> [String] {
+        let serving = (rollout?.predecessors ?? []).filter { $0.group == group && $0.state == .serving }
+        return members.filter { $0.cordon == .cordoned }.map(\.node).filter(serving.flatMap(\.nodes).contains)
+    }
 
     /// Whether a fallback still serves, while the wanted deployment is in force again.
     fileprivate var isEndingFallback: Bool {

@@ -239,9 +239,10 @@ extension CanaryAnswer.Reply {
 }
 
 extension HTTPResponse {
-    /// SGLang answers 503 if its queue is full. A request that has waited too long for the other engine gets 500.
+    /// SGLang answers 503 if its queue is full. A request that has waited too long for the other engine gets 500, with
+    /// the state of its transfer. A connection that has timed out says nothing about the load.
     fileprivate var tellsOverload: Bool {
         [.serviceUnavailable, HTTPStatus(429)].contains(status)
-            || status == .internalServerError && bodyText.contains("timed out")
+            || status == .internalServerError && bodyText.contains("timed out") && bodyText.contains("in KVPoll.")
     }
 }

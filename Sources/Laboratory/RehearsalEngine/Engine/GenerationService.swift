@@ -88,7 +88,8 @@ struct GenerationService {
 
     private func offer(_ sequence: ToySequence, _ reply: GenerationReply, room: Int64) {
         let limit = loop.after(settings.bootstrapTimeout) {
-            reply.fail("Prefill bootstrap failed: no decode came for room \(room), so it timed out")
+            reply.fail(
+                "Prefill bootstrap failed: no decode came for room \(room), so it timed out in KVPoll.Bootstrapping")
         }
         reply.onEnd += [limit.cancel, { bootstrap.withdraw(room: room) }]
         let handOver = HandOver(
@@ -122,6 +123,8 @@ struct GenerationService {
                 case .success(let response) where response.status.isSuccess: next(response.body)
                 case .success(let response):
                     fail("\(request.url) answered \(response.status): \(response.bodyText)")
+                case .failure(let error) where error.cause == .timedOut:
+                    fail("no prompt came, so it timed out in KVPoll.WaitingForInput")
                 case .failure(let error): fail(error.description)
                 }
             }

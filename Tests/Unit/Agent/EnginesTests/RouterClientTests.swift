@@ -56,6 +56,18 @@ extension EnginesTests {
             ("The sampler has run out of memory", true),
         ])
         func `an error is that of the engine unless it speaks of the transfer`(text: String, isOwn: Bool) throws {
+            #expect(try side(failingWith: text).isOwnError == isOwn)
+        }
+
+        @Test(arguments: [
+            ("Request 7 timed out after 300.0s in KVPoll.WaitingForInput", true),
+            ("Decode transfer failed: Connection timed out after 5000 milliseconds", nil),
+        ])
+        func `only a wait for the other engine may be due to overload`(text: String, isOverloaded: Bool?) throws {
+            #expect(try side(failingWith: text).isOverloaded == isOverloaded)
+        }
+
+        private func side(failingWith text: String) throws -> CanaryAnswer.Side {
             let loop = try Loop()
             let server = try HTTPServer(loop, listen: .tcp(Endpoint(host: "127.0.0.1", port: 0))) {
                 $1.respond(HTTPResponse(.internalServerError, body: Array(text.utf8)))
@@ -69,7 +81,7 @@ extension EnginesTests {
             var answer: CanaryAnswer?
             client.send(call, to: addresses) { answer = $0 }
             #expect(loop.run(within: timeout) { answer != nil })
-            #expect(answer?.generator.isOwnError == isOwn)
+            return try #require(answer).generator
         }
 
         @Test func `a prefill worker is added with its bootstrap port`() throws {
