@@ -153,6 +153,13 @@ extension StatusReport {
 extension ClusterStatus.Group {
     /// Whether a predecessor serves while the next generation starts normally.
     public var isHandingOver: Bool {
-        availability.serving == true && !availability.needsOperator && [.stopping, .waiting, .starting].contains(state)
+        guard availability.serving == true, !availability.needsOperator, !followsFailure else { return false }
+        return [.stopping, .waiting, .starting].contains(state)
+    }
+
+    /// Whether the last generation that has ended has failed, and that failure still counts.
+    private var followsFailure: Bool {
+        guard let lastFailure, lastFailure.restartRule != nil else { return false }
+        return lastFailure.generation &+ (state == .starting ? 1 : 0) == generation
     }
 }
