@@ -45,10 +45,7 @@ struct CanaryRunner: Sendable {
         notes = (analysis.warnings + warnings(cluster)).map { .canary($0) }
     }
 
-    mutating func answered(
-        _ answer: CanaryAnswer, by node: NodeID, _ cluster: ClusterKnowledge, steps: inout StepQueue
-    ) {
-        guard sender(of: answer.call.route, cluster) == node else { return }
+    mutating func answered(_ answer: CanaryAnswer, _ cluster: ClusterKnowledge, steps: inout StepQueue) {
         if cluster.configuration.recordsHealth {
             steps.act(.recordHealth(canary.record(answer, at: cluster.now, wall: cluster.wall)))
         }
@@ -59,7 +56,7 @@ struct CanaryRunner: Sendable {
     }
 
     /// The agent of rank 0 sends the tests. While it is away, that of another rank does, or else the leader.
-    private func sender(of route: CanaryRoute, _ cluster: ClusterKnowledge) -> NodeID? {
+    func sender(of route: CanaryRoute, _ cluster: ClusterKnowledge) -> NodeID? {
         guard let instance = cluster.state.instance(route.sender.id) else { return nil }
         if route.isEntry { return instance.nodes.first }
         return instance.nodes.first { cluster.absentSince($0) == nil } ?? cluster.local

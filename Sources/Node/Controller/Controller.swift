@@ -222,7 +222,9 @@ struct Controller: Sendable {
     }
 
     mutating func tested(_ answer: CanaryAnswer, by node: NodeID) {
-        canary.answered(answer, by: node, cluster, steps: &steps)
+        guard canary.sender(of: answer.call.route, cluster) == node else { return }
+        canary.answered(answer, cluster, steps: &steps)
+        failures.note(answer, at: cluster.now)
     }
 
     /// The checks of an operator's orders, with a view that is newer than that of the last step.

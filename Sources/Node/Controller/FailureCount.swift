@@ -18,11 +18,18 @@ struct FailureCount: Sendable {
     /// The failed requests that are not in the record yet.
     private(set) var unrecorded: UInt64 = 0
     private var recent = UserFailures()
+    /// When tests have failed in their transfer. Decode counts those too, and has not reported them yet.
+    private var failedTests: [Instant] = []
     /// See ``UserFailures/percent(requestsPerSecond:)``.
     private(set) var percent: Int?
 
     /// The controller has proposed a state that includes `unrecorded`.
     mutating func markRecorded() { unrecorded = 0 }
+
+    mutating func note(_ answer: CanaryAnswer, at now: Instant) {
+        let isOfTransfer = answer.prefill.isOwnError == false || answer.generator.isOwnError == false
+        if isOfTransfer, !answer.call.route.isEntry { failedTests.append(now) }
+    }
 
     /// A failed request may show in a router and in an engine. So only the largest of the three increases counts.
     mutating func update(_ cluster: ClusterKnowledge, _ seen: Observations) {
@@ -55,6 +62,10 @@ struct FailureCount: Sendable {
             added.transfers &+= Self.raise(&known.transfers, to: metrics.failures.transfers)
             counted[metrics.shard] = known
         }
+        failedTests.removeAll { cluster.now - $0 > MetricsWindow.length }
+        let own = min(added.transfers, UInt64(failedTests.count))
+        failedTests.removeFirst(Int(own))
+        added.transfers -= own
         return added
     }
 
