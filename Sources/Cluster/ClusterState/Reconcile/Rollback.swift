@@ -87,9 +87,21 @@ struct Rollback: Rules {
         }
     }
 
-    /// The last failure of a group, if it shows that the change is bad.
+    /// Whether the rollout cannot go on without the successor of an unchanged group, as at the limit of MemFabric.
+    private func isPrerequisite(_ group: Assignment) -> Bool {
+        guard group.role.isEngine, let old = state.servingPredecessor(of: group.name) else { return false }
+        guard !state.isOnTrial(group), !state.isOptional(old), !hasHealthyPeer(group.name) else { return false }
+        return state.workers.contains { $0.revision != state.revision }
+    }
+
+    /// The last failure of a group, if it shows that the change is bad, or cannot go on.
     private func failure(of group: Assignment) -> Evidence? {
         let record = state.record(of: group.name)
+        if isPrerequisite(group), record.failures >= timing.restartBudget, let cause = record.causeOfLatest,
+            cause.isFailure, !mayHaveLostNode(group.name)
+        {
+            return (record.id, cause.reason)
+        }
         let mayBeDueToChange = record.ends.trialFailures > 0 || (record.isGivenUp && state.isOnTrial(group))
         guard mayBeDueToChange, let last = record.lastFailure else { return nil }
         // A group whose old instance is reinstated would be given up only after its next retirement.
@@ -126,7 +138,8 @@ struct Rollback: Rules {
     /// weights or its software only while the old groups serve.
     private func obstacle(to group: Assignment) -> Evidence? {
         let finding = seen[group.name].gate.obstacles.first { !state.isOfRunningEngine($0) }
-        guard let finding, state.isOnTrial(group), gateBlamesChange(of: group) else { return nil }
+        guard let finding, state.isOnTrial(group) || isPrerequisite(group) else { return nil }
+        guard gateBlamesChange(of: group) else { return nil }
         let record = state.record(of: group.name)
         let rank = finding.node.flatMap(group.rank) ?? .master
         let problem = RankProblem(RankPlace(rank, on: group.nodes[rank.value]), .exited, .launchFailed(finding.text))

@@ -142,6 +142,21 @@ import Testing
         #expect(failed.count == new.policy.timing.restartBudget && taints.isEmpty, "\(world.story)")
     }
 
+    @Test(arguments: [World.Defect.slow, .otherDriver])
+    func `a change of decode is rolled back if prefill must go first, and cannot`(defect: World.Defect) throws {
+        var world = try Self.oneDecode.world()
+        world.inject(.kill(try #require(world.state.current(of: Role.decode.group(0))).nodes[0]))
+        world.run(for: .seconds(1800))
+        let before = world.state.running.map(\.id).sorted()
+        world.inject(.defect(try #require(world.state.plan?.spares.first), defect))
+        world.give(try #require(Change.lastRole.order(in: world, Strategy(mayInterrupt: false))))
+        world.run(for: .seconds(10))
+        try #require(world.state.retired.map(\.role) == [.prefill])
+        world.run(for: .seconds(7200))
+        #expect(world.state.revision == 3 && world.state.retired.isEmpty, "\(world.story)")
+        #expect(world.state.running.map(\.id).sorted() == before && world.client.complaint == nil, "\(world.story)")
+    }
+
     @Test(arguments: [1, 5])
     func `a change is rolled back if each successor is stopped after its load`(budget: Int) throws {
         var world = try Self.oneDecode.world()
