@@ -123,7 +123,7 @@ struct GenerationService {
                 case .success(let response) where response.status.isSuccess: next(response.body)
                 case .success(let response):
                     fail("\(request.url) answered \(response.status): \(response.bodyText)")
-                case .failure(let error) where error.cause == .timedOut:
+                case .failure(let error) where error.cause == .timedOut && request.method == .post:
                     fail("no prompt came, so it timed out in KVPoll.WaitingForInput")
                 case .failure(let error): fail(error.description)
                 }
