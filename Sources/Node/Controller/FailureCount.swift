@@ -27,8 +27,7 @@ struct FailureCount: Sendable {
     mutating func markRecorded() { unrecorded = 0 }
 
     mutating func note(_ answer: CanaryAnswer, at now: Instant) {
-        let isOfTransfer = answer.prefill.isOwnError == false || answer.generator.isOwnError == false
-        if isOfTransfer, !answer.call.route.isEntry { failedTests.append(now) }
+        if answer.generator.isOwnError == false, !answer.call.route.isEntry { failedTests.append(now) }
     }
 
     /// A failed request may show in a router and in an engine. So only the largest of the three increases counts.
