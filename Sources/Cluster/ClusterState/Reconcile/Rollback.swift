@@ -97,10 +97,9 @@ struct Rollback: Rules {
     /// The last failure of a group, if it shows that the change is bad, or cannot go on.
     private func failure(of group: Assignment) -> Evidence? {
         let record = state.record(of: group.name)
-        if isPrerequisite(group), record.failures >= timing.restartBudget, let cause = record.causeOfLatest,
-            cause.isFailure, !mayHaveLostNode(group.name)
-        {
-            return (record.id, cause.reason)
+        if isPrerequisite(group), let cause = record.causeOfLatest, cause.isFailure, !mayHaveLostNode(group.name) {
+            let failures = cause.reason.mayBeShutdown ? record.failures - 1 : record.failures
+            if failures >= timing.restartBudget { return (record.id, cause.reason) }
         }
         let mayBeDueToChange = record.ends.trialFailures > 0 || (record.isGivenUp && state.isOnTrial(group))
         guard mayBeDueToChange, let last = record.lastFailure else { return nil }
