@@ -3,6 +3,7 @@
 import Base
 import ClusterState
 import Planning
+import Profiles
 import Supervision
 
 enum Excuse {
@@ -47,7 +48,9 @@ enum Excuse {
         case .changeHasNotRun:
             let placed = world.state.plan?.groups.map(\.role) ?? []
             let lacksRole = world.state.plan?.unplaced.contains { !placed.contains($0.role) } == true
-            return world.excuses(.fallbackEnds) || lacksRole && world.excuses(.nodesAreMissing)
+            let fallbacks = world.client.wanted?.profiles.dropFirst().map(\.name) ?? []
+            let hasFallback = world.engines.values.contains { fallbacks.contains($0.deployment.profile.name) }
+            return hasFallback || lacksRole && world.excuses(.nodesAreMissing)
         case .orderLacksConsent:
             let lacksNodes = world.held.contains { if case .unplaced = $0 { true } else { $0 == .spare } }
             return lacksNodes
