@@ -16,6 +16,8 @@ public struct TimedWait: Codable, Hashable, Sendable {
         case obstacle
         /// A generation serves without a break.
         case steady
+        /// The tests of a generation fail without a break.
+        case finding
         /// A shard finishes its requests, or should have ended.
         case drain, exit
         /// The planned nodes of a group are free of its earlier generations.

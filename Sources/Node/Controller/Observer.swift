@@ -50,6 +50,7 @@ struct Observer: Sendable {
             seen.instances[instance.id] = reader.facts(of: instance, judged: verdicts[instance.id])
             seen.instances[instance.id]?.badTime = groupDecisions[instance.id]?.badTime ?? BadTime()
         }
+        seen.timeFindings(&stopwatch, at: cluster.now)
         observeGroups(reader, gates: gates, into: &seen)
         address = judgeAddress(cluster, steps: &steps)
         stopwatch.endRound(isInformed: seen.unreported.allSatisfy { seen.absences[$0] != nil })

@@ -75,6 +75,7 @@ struct Leader {
         for name in (world.state.groups.map(\.name) + (world.state.plan?.names ?? [])).uniqued {
             seen.groups[name] = facts(of: name, remains, world)
         }
+        seen.timeFindings(&stopwatch, at: world.instant)
         return seen
     }
 

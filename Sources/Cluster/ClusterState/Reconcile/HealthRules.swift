@@ -107,11 +107,11 @@ struct HealthRules: Rules {
         return seen[ejected].verdict.showsAnswers && (seen[ejected].badTime.isLow || isKeptOutTooLong(ejected))
     }
 
-    /// A successor may need other successors for its tests, so its time begins when the last of them has loaded.
+    /// A healthy successor may wait long for its partner or for consent, so only the time of its finding counts.
     private func isKeptOutTooLong(_ instance: Instance) -> Bool {
         guard instance.isEjected || instance.stage == .testing else { return false }
-        let tested = instance.isEjected ? [instance] : state.instances.filter { $0.stage == .testing }
-        return situation.hasPassed(state.limits(of: instance.name).ejection, tested.map(timeInStage).min() ?? .zero)
+        let time = instance.isEjected ? timeInStage(instance) : seen[instance].failingFor
+        return situation.hasPassed(state.limits(of: instance.name).ejection, time)
     }
 
     // MARK: - Ends

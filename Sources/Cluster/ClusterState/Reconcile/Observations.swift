@@ -65,6 +65,13 @@ public struct Observations: Sendable {
         }
     }
 
+    /// Fills in ``InstanceFacts/failingFor``, when the verdicts are known.
+    public mutating func timeFindings(_ stopwatch: inout Stopwatch, at now: Instant) {
+        for (id, facts) in instances where facts.verdict.finding != nil {
+            instances[id]?.failingFor = stopwatch.elapsed(TimedWait(.finding, id.group, id.generation.value), at: now)
+        }
+    }
+
     /// Whether some router can change its workers only by a restart.
     var hasFixedWorkers: Bool { instances.values.contains { $0.workers == .fixed } }
 
@@ -107,6 +114,8 @@ public struct InstanceFacts: Sendable {
 
     public var verdict = HealthVerdict.down
     public var badTime = BadTime()
+    /// How long it has had a finding. Some findings add no bad time, as that of a path.
+    public var failingFor = Duration.zero
     /// See ``ShardReport/loadTime``.
     public var loadTime: Duration?
     public var workers = Workers.irrelevant

@@ -46,7 +46,9 @@ struct Rollback: Rules {
         let verdict = seen[instance].verdict
         guard hasAnswered(instance), verdict.answers == .yes, seen[instance].badTime.isLow else { return false }
         if let time = verdict.steadyFor, situation.hasPassed(timing.settleAfter, time) { return true }
-        return situation.hasPassed(Limits(timing).trial, timeOnTrial(instance))
+        // A new finding may still add bad time, and roll the change back.
+        let time = verdict.isHealthy ? timeOnTrial(instance) : min(timeOnTrial(instance), seen[instance].failingFor)
+        return situation.hasPassed(Limits(timing).trial, time)
     }
 
     /// A failure says nothing about the change if a node of the group or of a partner goes out of reach at about that

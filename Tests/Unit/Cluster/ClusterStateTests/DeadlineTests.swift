@@ -120,8 +120,9 @@ import Testing
     @Test(arguments: [(60, false), (900, true)])
     func `a trial ends although one path fails`(seconds: Int, isOver: Bool) throws {
         let (world, decode) = try worldOnTrial()
-        let next = state(of: world, after: seconds) {
-            $0.trialFor = .seconds(seconds)
+        let next = state(of: world, after: 900) {
+            $0.trialFor = .seconds(900)
+            $0.instances[decode.id]?.failingFor = .seconds(seconds)
             $0.instances[decode.id]?.verdict = badPath(of: decode, in: world)
         }
         #expect(next.hasTrial != isOver)
@@ -137,7 +138,10 @@ import Testing
         }
         let loaded = try #require(found)
         let new = try #require(loaded.state.current(of: Role.decode.group(0)))
-        let next = state(of: loaded, after: seconds) { $0.instances[new.id]?.verdict = badPath(of: new, in: loaded) }
+        let next = state(of: loaded, after: 900) {
+            $0.instances[new.id]?.verdict = badPath(of: new, in: loaded)
+            $0.instances[new.id]?.failingFor = .seconds(seconds)
+        }
         #expect((next.current(of: new.name) == nil) == isOver)
     }
 
