@@ -153,18 +153,24 @@ extension ReplicatedState {
         instances.filter { $0.role == .decode && isSelected($0) }.map(ranks(of:)).reduce(0, +)
     }
 
+    /// Whether a new decode instance loads, or waits for its launch.
+    var awaitsDecode: Bool {
+        groups.contains { group in
+            guard group.name.role == .decode else { return false }
+            guard let decode = current(of: group.name) else { return plan?.contains(group.name) ?? true }
+            return !decode.takesTraffic
+        }
+    }
+
+    /// The decode instances that must be replaced, and have not retired yet.
+    var outdatedDecodes: [Instance] { current.filter { $0.role == .decode && change(of: $0) != nil } }
+
     /// The prefill groups can stay if the decode instance that they must not meet was given up.
     mutating func forgetRankLimits() {
         let marked = instances.filter {
             $0.pairing.isAtRankLimit && $0.isCurrent && $0.takesTraffic
         }
-        guard !marked.isEmpty, let plan else { return }
-        let awaitsDecode = groups.contains { group in
-            guard group.name.role == .decode else { return false }
-            guard let decode = current(of: group.name) else { return plan.contains(group.name) }
-            return !decode.takesTraffic
-        }
-        guard !awaitsDecode else { return }
+        guard !marked.isEmpty, !awaitsDecode else { return }
         for prefill in marked { update(prefill.id) { $0.pairing.isAtRankLimit = false } }
     }
 

@@ -1,4 +1,4 @@
-// The condition of each group, for people and for the routers: the groupDecision of its current instance, or else what
+// The condition of each group, for people and for the routers: the decision about its current instance, or else what
 // its launch waits for.
 
 import Base
@@ -62,7 +62,7 @@ struct Conditions: Sendable {
         previous: Conditions, steps: inout StepQueue
     ) {
         let state = cluster.state
-        let limit = Limits(cluster.timing).gate
+        let limits = Limits(cluster.timing)
         for name in state.plan?.names ?? [] {
             guard let wait = decision.waits[name] else { continue }
             var summary = GroupSummary(
@@ -71,9 +71,10 @@ struct Conditions: Sendable {
                 answers: .no, launchAt: wait.launchIn.map { (cluster.wall + $0).second })
             summary.generation = state.record(of: name).generation
             let isTakingOver = GateRules(cluster: cluster).isTakingOver(gates[name])
-            let isOverdue = seen[name].gate.longestBlock >= limit && !isTakingOver
-            if isOverdue, case .waits(let obstacle, _) = wait.reason, case .gateFinding = obstacle {
-                summary.reason = .obstructed(obstacle, longerThan: limit)
+            if !isTakingOver, case .waits(let obstacle, _) = wait.reason, case .gateFinding = obstacle,
+                limits.deadline(of: obstacle).hasCome(after: seen[name].gate.longestBlock)
+            {
+                summary.reason = .obstructed(obstacle, longerThan: limits.gate)
                 summary.needsOperator = true
             }
             let wasLogged = previous.current[name]?.needsOperator == true

@@ -100,8 +100,7 @@ struct Rollback: Rules {
     private func failure(of group: Assignment) -> Evidence? {
         let record = state.record(of: group.name)
         if isPrerequisite(group), let cause = record.causeOfLatest, cause.isFailure, !mayHaveLostNode(group.name) {
-            let failures = cause.reason.mayBeShutdown ? record.failures - 1 : record.failures
-            if failures >= timing.restartBudget { return (record.id, cause.reason) }
+            if certain(record.failures, last: cause) >= timing.restartBudget { return (record.id, cause.reason) }
         }
         let mayBeDueToChange = record.ends.trialFailures > 0 || (record.isGivenUp && state.isOnTrial(group))
         guard mayBeDueToChange, let last = record.lastFailure else { return nil }
@@ -112,10 +111,14 @@ struct Rollback: Rules {
         guard let cause = record.causeOfLatest, cause.isFailure,
             let failed = state.instance(record.id), let attempts = attempts(of: failed, after: cause)
         else { return nil }
-        // The node may still go out of reach, so such an exit counts only when another failure has followed.
-        let failures = record.ends.trialFailures - (cause.reason.mayBeShutdown ? 1 : 0)
+        let failures = certain(record.ends.trialFailures, last: cause)
         guard record.isGivenUp || failures >= attempts, !mayHaveLostNode(group.name) else { return nil }
         return (record.id, cause.reason)
+    }
+
+    /// An exit that fits a shutdown counts only when another failure has followed. Its node may still go out of reach.
+    private func certain(_ failures: Int, last cause: EndCause) -> Int {
+        failures - (cause.reason.mayBeShutdown ? 1 : 0)
     }
 
     /// How many failures of a group condemn the change. Nil if the group has a fault of its own.

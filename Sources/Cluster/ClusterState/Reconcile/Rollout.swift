@@ -265,22 +265,13 @@ struct Rollout: Rules {
     /// Whether the order for which an instance retired was taken back.
     private func isTakenBack(_ old: Instance) -> Bool {
         switch old.retirement?.reason {
-        case .decodeRankLimit where awaitsDecode: return false
+        case .decodeRankLimit where state.awaitsDecode || !state.outdatedDecodes.isEmpty: return false
         case .deploymentChanged, .drained, .decodeRankLimit:
             let isDrained = state.cordonedRank(of: old.assignment, .drain) != nil
             let mustMove = isDrained || state.faultyRank(of: old.assignment) != nil
             let mustRestart = old.pairing.isAtRankLimit || old.restartOrder != nil
             return old.revision == state.revision && !mustMove && !mustRestart
         default: return false
-        }
-    }
-
-    /// Whether a new decode instance is still to come.
-    private var awaitsDecode: Bool {
-        plannedGroups.contains { group in
-            guard group.role == .decode else { return false }
-            guard let decode = state.current(of: group.name) else { return true }
-            return !decode.takesTraffic || state.change(of: decode) != nil
         }
     }
 
