@@ -36,10 +36,20 @@ extension ReplicatedState {
 
     /// Whether a retired instance may stay if its successor cannot start.
     func isOptional(_ old: Instance) -> Bool {
-        switch old.retirement?.reason {
-        case .restarted, .drained: cordonedRank(of: old.assignment, .force) == nil
-        default: false
+        targetsOfOrder(retiring: old).allSatisfy { target in
+            switch (target.retirement ?? change(of: target))?.reason {
+            case .restarted, .drained: cordonedRank(of: target.assignment, .force) == nil
+            default: false
+            }
         }
+    }
+
+    /// The instances for whose replacement `old` has retired. At the limit of MemFabric, prefill goes before decode.
+    func targetsOfOrder(retiring old: Instance) -> [Instance] {
+        guard case .decodeRankLimit = old.retirement?.reason, !awaitsDecode, !outdatedDecodes.isEmpty else {
+            return [old]
+        }
+        return outdatedDecodes
     }
 
     public func suspicion(at time: LogTime) -> Suspicion {

@@ -177,9 +177,9 @@ extension ReplicatedState {
         }
         update(old.id) { $0.retirement = nil }
         // The `restart` or `drain` is cancelled. Otherwise the same successor would be tried again and again.
-        if record.isGivenUp {
-            update(old.id) { $0.restartOrder = nil }
-            for node in old.nodes where cordon(of: node) == .drain {
+        for target in targetsOfOrder(retiring: old) where record.isGivenUp {
+            update(target.id) { $0.restartOrder = nil }
+            for node in target.nodes where cordon(of: node) == .drain {
                 taint(node, .order(.cordon, Strategy()), at: stamp.time)
             }
         }

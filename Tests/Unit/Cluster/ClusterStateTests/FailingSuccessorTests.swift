@@ -157,6 +157,23 @@ import Testing
         #expect(world.state.running.map(\.id).sorted() == before && world.client.complaint == nil, "\(world.story)")
     }
 
+    @Test(arguments: [true, false])
+    func `an order for decode is given up if prefill must go first, and cannot`(isRestart: Bool) throws {
+        var world = try Self.oneDecode.world()
+        world.inject(.kill(try #require(world.state.current(of: Role.decode.group(0))).nodes[0]))
+        world.run(for: .seconds(1800))
+        let before = world.state.running.map(\.id).sorted()
+        let decode = try #require(world.state.current(of: Role.decode.group(0)))
+        world.inject(.defect(try #require(world.state.plan?.spares.first), .slow))
+        let strategy = Strategy(mayInterrupt: false)
+        world.give(isRestart ? .restart(decode.name, strategy) : .cordon(decode.nodes[0], .drain, strategy))
+        world.run(for: .seconds(10))
+        try #require(world.state.retired.map(\.role) == [.prefill])
+        world.run(for: .seconds(4 * 3600))
+        #expect(world.state.retired.isEmpty && world.state.outdatedDecodes.isEmpty, "\(world.story)")
+        #expect(world.state.running.map(\.id).sorted() == before && world.client.complaint == nil, "\(world.story)")
+    }
+
     @Test(arguments: [1, 5])
     func `a change is rolled back if each successor is stopped after its load`(budget: Int) throws {
         var world = try Self.oneDecode.world()
