@@ -137,6 +137,30 @@ import WireProtocol
         #expect(count.unrecorded == (isOwnLaunch ? 7 : 0))
     }
 
+    @Test(arguments: [true, false])
+    mutating func `a failed test is subtracted only if decode has counted it`(isCounted: Bool) throws {
+        let group = try #require(log.plan().group(Role.decode.group(0)))
+        var count = FailureCount()
+        var cluster = ClusterKnowledge(log.view, term: log.consensus.term)
+        count.update(cluster, Observations(members: []))
+        log.commit { $0.launch(group, $1) }
+        log.pass(.seconds(60))
+        let decode = ShardID(group: group.name, generation: Generation(1), rank: .master)
+        let prefill = ShardID(group: Role.prefill.group(0), generation: Generation(1), rank: .master)
+        let route = CanaryRoute(prefill: prefill, decode)
+        var answer = CanaryAnswer(to: CanaryCall(route, request: 1, question: 0, slot: 0, rank: nil, wait: .zero))
+        answer[isCounted ? decode : prefill].isOwnError = false
+        count.note(answer, at: log.now)
+        var failures = ShardMetrics.Failures()
+        failures.transfers = 7
+        var report = NodeReport(node: group.nodes[0], applied: log.applied.index, shards: [])
+        report.metrics = [ShardMetrics(shard: decode, reading: .off, failures: failures)]
+        cluster.update(to: log.view)
+        cluster.receive(.report(report), from: group.nodes[0], at: log.now)
+        count.update(cluster, Observations(members: []))
+        #expect(count.unrecorded == (isCounted ? 6 : 7))
+    }
+
     @Test mutating func `every planned group is launched when all nodes are free`() {
         for _ in 0..<3 {
             report(from: log.configuration.nodes)

@@ -117,6 +117,18 @@ import Testing
         return .failing(finding)
     }
 
+    @Test func `a finding is timed from its first step`() throws {
+        let (world, decode) = try worldOnTrial()
+        var (leader, stopwatch) = (world.leader, Stopwatch())
+        var seen = leader.observe(world)
+        let times = [0, 100, 130].map { seconds in
+            if seconds > 0 { seen.instances[decode.id]?.verdict = badPath(of: decode, in: world) }
+            seen.timeFindings(&stopwatch, at: world.instant + .seconds(seconds))
+            return seen[decode].failingFor
+        }
+        #expect(times == [.zero, .zero, .seconds(30)])
+    }
+
     @Test(arguments: [(60, false), (900, true)])
     func `a trial ends although one path fails`(seconds: Int, isOver: Bool) throws {
         let (world, decode) = try worldOnTrial()
