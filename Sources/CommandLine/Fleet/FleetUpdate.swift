@@ -126,6 +126,8 @@ public final class FleetUpdate {
         // The agent must become as healthy as it is now.
         var health = try host.health()
         if health == .silent { health = .answers }
+        // During a rollout, a failed successor ends the readiness. That says nothing about the agent.
+        if health == .ready, try host.status()?.rollout != nil { health = .confirmed }
         let serving = try host.reportedGroups(onlyServing: true)
         if change.restarts { console.out("\(host.name): the agent restarts") }
         let job = try install(change, on: host, expecting: health)

@@ -114,6 +114,19 @@ class ServingCluster(NodesTest):
         for node in self.nodes:
             node.sh(f"cmp /proc/{node.agent()}/exe /usr/local/bin/glm-agent")
 
+    def test_an_upgrade_stays_if_a_rollout_ends_the_readiness(self):
+        # The commands ask the agent through `timeout`. This one tells of a rollout that fails during the upgrade.
+        node, wrapper = self.nodes[1], "/usr/local/bin/timeout"
+        node.path(wrapper).write_text("""#!/bin/sh
+            case $* in
+            *"status --json") echo '{"groups": [], "rollout": {}}'; exit ;;
+            *"status --confirmed") grep -q agent-9-linux /usr/local/bin/glm-agent && exit 3 ;;
+            esac
+            exec /usr/bin/timeout "$@"
+        """)
+        self.temporarily(node, f"chmod +x {wrapper}", f"rm {wrapper}")
+        self.glm("upgrade", "-y", "--timeout", "20s", self.archive("9"), nodes="node-2", says=["node-2: done"])
+
     def test_an_upgrade_is_rolled_back_by_the_node_itself_if_the_operator_is_gone(self):
         node = self.nodes[1]
         before = node.sh(INSTALLED)
