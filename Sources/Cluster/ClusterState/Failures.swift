@@ -44,12 +44,13 @@ extension ReplicatedState {
         }
     }
 
-    /// The instances for whose replacement `old` has retired. At the limit of MemFabric, prefill goes before decode.
+    /// The instances for whose replacement `old` has retired. At the limit of MemFabric, prefill retires for decode.
     func targetsOfOrder(retiring old: Instance) -> [Instance] {
-        guard case .decodeRankLimit = old.retirement?.reason, !awaitsDecode, !outdatedDecodes.isEmpty else {
-            return [old]
-        }
-        return outdatedDecodes
+        guard case .decodeRankLimit = old.retirement?.reason, !outdatedDecodes.isEmpty, let plan else { return [old] }
+        // A decode group that is down needs the new prefill instance, with or without an order.
+        let serving = workers.map(\.name)
+        let isOneDown = plan.groups.contains { $0.role == .decode && isWanted($0.name) && !serving.contains($0.name) }
+        return isOneDown ? [old] : outdatedDecodes
     }
 
     public func suspicion(at time: LogTime) -> Suspicion {

@@ -162,14 +162,12 @@ extension ReplicatedState {
         }
     }
 
-    /// The decode instances that must be replaced, and have not retired yet.
-    var outdatedDecodes: [Instance] { current.filter { $0.role == .decode && change(of: $0) != nil } }
+    /// The decode instances that still serve, and must be replaced.
+    var outdatedDecodes: [Instance] { workers.filter { $0.role == .decode && ($0.isRetired || change(of: $0) != nil) } }
 
     /// The prefill groups can stay if the decode instance that they must not meet was given up.
     mutating func forgetRankLimits() {
-        let marked = instances.filter {
-            $0.pairing.isAtRankLimit && $0.isCurrent && $0.takesTraffic
-        }
+        let marked = instances.filter { $0.pairing.isAtRankLimit && $0.takesTraffic }
         guard !marked.isEmpty, !awaitsDecode else { return }
         for prefill in marked { update(prefill.id) { $0.pairing.isAtRankLimit = false } }
     }

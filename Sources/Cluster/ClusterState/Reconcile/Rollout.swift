@@ -266,7 +266,9 @@ struct Rollout: Rules {
     private func isTakenBack(_ old: Instance) -> Bool {
         switch old.retirement?.reason {
         case .decodeRankLimit where state.awaitsDecode || !state.outdatedDecodes.isEmpty: return false
-        case .deploymentChanged, .drained, .decodeRankLimit:
+        // A router also restarts without an order, for its key.
+        case .restarted where old.role == .router: return false
+        case .deploymentChanged, .drained, .decodeRankLimit, .restarted:
             let isDrained = state.cordonedRank(of: old.assignment, .drain) != nil
             let mustMove = isDrained || state.faultyRank(of: old.assignment) != nil
             let mustRestart = old.pairing.isAtRankLimit || old.restartOrder != nil

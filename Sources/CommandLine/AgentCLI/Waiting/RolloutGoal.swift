@@ -96,10 +96,10 @@ struct RestartedGoal: Goal {
     let before: ClusterStatus
 
     func progress(at status: ClusterStatus) -> GoalState {
-        if let failure = failureThatEndedOrder(in: status) {
+        if let (failed, failure) = failureThatEndedOrder(in: status) {
             let why =
-                "the successor did not start, so \(group) serves as before: \(failure.why.printable)\n"
-                + "  `glm-agent why \(group)` shows the cause. Remove it, then repeat the order."
+                "the successor of \(failed) did not start, so \(group) serves as before: \(failure.why.printable)\n"
+                + "  `glm-agent why \(failed)` shows the cause. Remove it, then repeat the order."
             return GoalState(pending: [
                 Pending(subject: "the restart", state: "is given up", obstacle: .lasting(why))
             ])
@@ -113,14 +113,17 @@ struct RestartedGoal: Goal {
     }
 
     /// The last failure of a successor, if the old generation then stands for the group again.
-    private func failureThatEndedOrder(in status: ClusterStatus) -> ClusterStatus.Failure? {
-        let earlier = before.allGroups.first { $0.name == group }?.lastFailure?.generation ?? 0
+    /// It may be that of a prefill group which had to restart too.
+    private func failureThatEndedOrder(in status: ClusterStatus) -> (group: String, ClusterStatus.Failure)? {
         guard let now = status.allGroups.first(where: { $0.name == group }), now.state == .ready,
-            now.generation == ended, status.rollout?.pending.contains(group) != true,
-            let failure = now.lastFailure,
-            failure.generation > max(earlier, now.generation)
+            now.generation == ended, status.rollout?.pending.contains(group) != true
         else { return nil }
-        return failure
+        for other in [now] + status.groups {
+            let earlier = before.allGroups.first { $0.name == other.name }?.lastFailure?.generation ?? 0
+            guard let failure = other.lastFailure, failure.generation > max(earlier, other.generation) else { continue }
+            return (other.name.printable, failure)
+        }
+        return nil
     }
 }
 

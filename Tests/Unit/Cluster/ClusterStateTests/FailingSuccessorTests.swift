@@ -142,36 +142,43 @@ import Testing
         #expect(failed.count == new.policy.timing.restartBudget && taints.isEmpty, "\(world.story)")
     }
 
-    @Test(arguments: [World.Defect.slow, .otherDriver])
-    func `a change of decode is rolled back if prefill must go first, and cannot`(defect: World.Defect) throws {
-        var world = try Self.oneDecode.world()
+    /// Decode has restarted once, so its next instance needs a new prefill instance. The last spare gets the defect.
+    private func worldAtRankLimit(nodes: Int, _ defect: World.Defect) throws -> World {
+        var world = try Layout(shape: "1P1D", nodes: nodes).world()
         world.inject(.kill(try #require(world.state.current(of: Role.decode.group(0))).nodes[0]))
         world.run(for: .seconds(1800))
-        let before = world.state.running.map(\.id).sorted()
-        world.inject(.defect(try #require(world.state.plan?.spares.first), defect))
-        world.give(try #require(Change.lastRole.order(in: world, Strategy(mayInterrupt: false))))
-        world.run(for: .seconds(10))
-        try #require(world.state.retired.map(\.role) == [.prefill])
-        world.run(for: .seconds(7200))
-        #expect(world.state.revision == 3 && world.state.retired.isEmpty, "\(world.story)")
-        #expect(world.state.running.map(\.id).sorted() == before && world.client.complaint == nil, "\(world.story)")
+        world.inject(.defect(try #require(world.state.plan?.spares.last), defect))
+        return world
     }
 
-    @Test(arguments: [true, false])
-    func `an order for decode is given up if prefill must go first, and cannot`(isRestart: Bool) throws {
-        var world = try Self.oneDecode.world()
-        world.inject(.kill(try #require(world.state.current(of: Role.decode.group(0))).nodes[0]))
-        world.run(for: .seconds(1800))
+    private func expectNoReplacement(by order: Order, in world: inout World) throws {
         let before = world.state.running.map(\.id).sorted()
-        let decode = try #require(world.state.current(of: Role.decode.group(0)))
-        world.inject(.defect(try #require(world.state.plan?.spares.first), .slow))
-        let strategy = Strategy(mayInterrupt: false)
-        world.give(isRestart ? .restart(decode.name, strategy) : .cordon(decode.nodes[0], .drain, strategy))
-        world.run(for: .seconds(10))
-        try #require(world.state.retired.map(\.role) == [.prefill])
+        world.give(order)
+        world.run(for: .seconds(30))
+        try #require(world.state.retired.contains { $0.role == .prefill }, "\(world.story)")
         world.run(for: .seconds(4 * 3600))
         #expect(world.state.retired.isEmpty && world.state.outdatedDecodes.isEmpty, "\(world.story)")
         #expect(world.state.running.map(\.id).sorted() == before && world.client.complaint == nil, "\(world.story)")
+    }
+
+    /// On six nodes, prefill goes first. On eight, both successors load together.
+    @Test(arguments: [(6, World.Defect.slow), (6, .otherDriver), (8, .slow)])
+    func `a change of decode is rolled back if prefill must restart, and cannot`(nodes: Int, defect: World.Defect)
+        throws
+    {
+        var world = try worldAtRankLimit(nodes: nodes, defect)
+        let order = try #require(Change.lastRole.order(in: world, Strategy(mayInterrupt: false)))
+        try expectNoReplacement(by: order, in: &world)
+        #expect(world.state.revision == 3, "\(world.story)")
+    }
+
+    @Test(arguments: [6, 8], [true, false])
+    func `an order for decode is given up if prefill must restart, and cannot`(nodes: Int, isRestart: Bool) throws {
+        var world = try worldAtRankLimit(nodes: nodes, .slow)
+        let decode = try #require(world.state.current(of: Role.decode.group(0)))
+        let strategy = Strategy(mayInterrupt: false)
+        let order: Order = isRestart ? .restart(decode.name, strategy) : .cordon(decode.nodes[0], .drain, strategy)
+        try expectNoReplacement(by: order, in: &world)
     }
 
     @Test(arguments: [1, 5])
