@@ -97,6 +97,10 @@ extension Rules {
         return Limits(timing).deadline(of: wait).hasCome(after: time)
     }
 
+    func keepsFailing(_ group: Assignment) -> Bool {
+        state.record(of: group.name).isFailing || hasUnfitNode(group) || isBlockedTooLong(group)
+    }
+
     /// Whether the last failure of a group may still prove to be the loss of a node. Rank 0 can end before the leader
     /// knows of that loss. A node that has reported the end of its own rank is not lost.
     func mayHaveLostNode(_ group: GroupName) -> Bool {

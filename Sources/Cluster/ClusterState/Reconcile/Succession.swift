@@ -194,10 +194,7 @@ struct Succession: Rules {
     }
 
     /// Whether a group fails for reasons of its own, while another one serves its role. No change waits for it.
-    func isLeftBehind(_ group: Assignment) -> Bool {
-        let isFailing = state.record(of: group.name).isFailing || hasUnfitNode(group) || isBlockedTooLong(group)
-        return isFailing && hasHealthyPeer(group.name)
-    }
+    func isLeftBehind(_ group: Assignment) -> Bool { keepsFailing(group) && hasHealthyPeer(group.name) }
 
     /// Engines never wait for routers. A router waits for engines only in a rollout, or if the address must move.
     private func awaitedRoles(of next: Outdated, isRollout: Bool) -> [Role] {
