@@ -16,7 +16,7 @@ public struct TimedWait: Codable, Hashable, Sendable {
         case obstacle
         /// A generation serves without a break.
         case steady
-        /// The tests of a generation fail without a break.
+        /// The tests of a generation have failed, and it has shown no answer since.
         case finding
         /// A shard finishes its requests, or should have ended.
         case drain, exit

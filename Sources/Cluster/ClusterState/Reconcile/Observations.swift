@@ -67,8 +67,11 @@ public struct Observations: Sendable {
 
     /// Fills in ``InstanceFacts/failingFor``, when the verdicts are known.
     public mutating func timeFindings(_ stopwatch: inout Stopwatch, at now: Instant) {
-        for (id, facts) in instances where facts.verdict.finding != nil {
-            instances[id]?.failingFor = stopwatch.elapsed(TimedWait(.finding, id.group, id.generation.value), at: now)
+        for (id, facts) in instances {
+            let wait = TimedWait(.finding, id.group, id.generation.value)
+            if facts.verdict.finding != nil { instances[id]?.failingFor = stopwatch.elapsed(wait, at: now) }
+            // A new leader needs some time for its tests.
+            if !facts.verdict.showsAnswers { stopwatch.keep(wait) }
         }
     }
 

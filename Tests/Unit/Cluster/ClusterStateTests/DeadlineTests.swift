@@ -117,16 +117,18 @@ import Testing
         return .failing(finding)
     }
 
-    @Test func `a finding is timed from its first step`() throws {
+    @Test(arguments: [(Health.healthy, 0), (.busy, 20)])
+    func `a finding is timed until the group shows an answer`(between: Health, seconds: Int) throws {
         let (world, decode) = try worldOnTrial()
         var (leader, stopwatch) = (world.leader, Stopwatch())
         var seen = leader.observe(world)
-        let times = [0, 100, 130].map { seconds in
-            if seconds > 0 { seen.instances[decode.id]?.verdict = badPath(of: decode, in: world) }
-            seen.timeFindings(&stopwatch, at: world.instant + .seconds(seconds))
-            return seen[decode].failingFor
+        let (other, bad) = (HealthVerdict.serving(steadyFor: nil, tests: between), badPath(of: decode, in: world))
+        for (round, verdict) in [other, bad, other, bad].enumerated() {
+            seen.instances[decode.id]?.verdict = verdict
+            seen.timeFindings(&stopwatch, at: world.instant + .seconds(round * 10))
+            stopwatch.endRound()
         }
-        #expect(times == [.zero, .zero, .seconds(30)])
+        #expect(seen[decode].failingFor == .seconds(seconds))
     }
 
     @Test(arguments: [(60, false), (900, true)])
