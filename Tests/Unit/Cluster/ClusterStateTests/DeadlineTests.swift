@@ -159,6 +159,23 @@ import Testing
         #expect((next.current(of: new.name) == nil) == isOver)
     }
 
+    @Test func `a blocked prefill successor ends no change while its peer only lacks a verdict`() throws {
+        var world = try Layout(shape: "1P1D", nodes: 8, groups: [.prefill: 2]).world()
+        world.inject(.kill(try #require(world.state.current(of: Role.decode.group(0))).nodes[0]))
+        world.run(for: .seconds(1800))
+        world.give(try #require(Change.lastRole.order(in: world, Strategy(mayInterrupt: false))))
+        world.run(for: .seconds(30))
+        let old = try #require(world.state.retired.first { $0.role == .prefill && $0.takesTraffic }, "\(world.story)")
+        let nodes = try #require(world.state.plan).nodes(of: old.name)
+        var found = Gate.Examination(obstacles: [GateFinding(.blocks, .weights, node: nodes[0], evidence: "none")])
+        for node in nodes { found.blockedFor[node] = .forever }
+        let next = state(of: world) {
+            $0.groups[old.name]?.gate = .examined(found)
+            for worker in world.state.workers { $0.instances[worker.id]?.verdict = .unknown }
+        }
+        #expect(next.revision == 2)
+    }
+
     @Test func `stalls that add up roll a change back`() throws {
         var (world, decode) = try worldOnTrial()
         for _ in 1...5 where world.state.revision == 2 {

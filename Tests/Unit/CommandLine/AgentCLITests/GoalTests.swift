@@ -152,6 +152,17 @@ import Testing
         #expect(goals.map { pending($0, now) } == [["the restart!"], ["decode-0"]])
     }
 
+    @Test func `a restart that is given up names the partner whose successor has failed`() {
+        var now = status()
+        var prefill = now.groups[0]
+        prefill.name = "prefill-0"
+        prefill.lastFailure = StatusSamples.failure
+        prefill.lastFailure?.generation = 3
+        now.groups.append(prefill)
+        let progress = RestartedGoal(group: "decode-0", ended: 1, before: status()).progress(at: now)
+        #expect(progress.pending.first?.obstacle?.text.contains("why prefill-0") == true)
+    }
+
     @Test func `a restart waits for the groups that have lent their nodes`() {
         let goal = RestartedGoal(group: "router", ended: 0, before: status())
         #expect(pending(goal, status(state: .starting)) == ["decode-0"])
