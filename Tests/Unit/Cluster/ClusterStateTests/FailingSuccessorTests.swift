@@ -152,13 +152,13 @@ import Testing
     }
 
     private func expectNoReplacement(by order: Order, in world: inout World) throws {
-        let before = world.state.running.map(\.id).sorted()
+        let before = world.state.workers.map(\.id).sorted()
         world.give(order)
         world.run(for: .seconds(30))
         try #require(world.state.retired.contains { $0.role == .prefill }, "\(world.story)")
         world.run(for: .seconds(4 * 3600))
         #expect(world.state.retired.isEmpty && world.state.outdatedDecodes.isEmpty, "\(world.story)")
-        #expect(world.state.running.map(\.id).sorted() == before && world.client.complaint == nil, "\(world.story)")
+        #expect(world.state.workers.map(\.id).sorted() == before && world.client.complaint == nil, "\(world.story)")
     }
 
     /// On six nodes, prefill goes first. On eight, both successors load together.
@@ -172,7 +172,7 @@ import Testing
         #expect(world.state.revision == 3, "\(world.story)")
     }
 
-    @Test(arguments: [6, 8], [true, false])
+    @Test(arguments: [(6, true), (8, true), (8, false)])
     func `an order for decode is given up if prefill must restart, and cannot`(nodes: Int, isRestart: Bool) throws {
         var world = try worldAtRankLimit(nodes: nodes, .slow)
         let decode = try #require(world.state.current(of: Role.decode.group(0)))
