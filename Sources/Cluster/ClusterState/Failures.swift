@@ -4,6 +4,7 @@
 public import Base
 public import Diagnosis
 import Planning
+import Profiles
 public import Supervision
 
 extension ReplicatedState {
@@ -44,13 +45,17 @@ extension ReplicatedState {
         }
     }
 
-    /// The instances for whose replacement `old` has retired. At the limit of MemFabric, prefill retires for decode.
+    /// The instances whose orders fail with the successor of `old`. At the limit of MemFabric, decode needs prefill.
     func targetsOfOrder(retiring old: Instance) -> [Instance] {
-        guard case .decodeRankLimit = old.retirement?.reason, !outdatedDecodes.isEmpty, let plan else { return [old] }
-        // A decode group that is down needs the new prefill instance, with or without an order.
-        let serving = workers.map(\.name)
-        let isOneDown = plan.groups.contains { $0.role == .decode && isWanted($0.name) && !serving.contains($0.name) }
-        return isOneDown ? [old] : outdatedDecodes
+        guard case .decodeRankLimit = old.retirement?.reason, !isDecodeDown else { return [old] }
+        let peerMayHelp = plannedPeers(of: old.name).contains { !record(of: $0.name).isFailing }
+        let isForOrders = !outdatedDecodes.isEmpty && outdatedDecodes.allSatisfy { $0.revision == revision }
+        return isForOrders && !peerMayHelp ? outdatedDecodes : [old]
+    }
+
+    /// The other groups of the same role that are wanted, and have nodes.
+    func plannedPeers(of name: GroupName) -> [Assignment] {
+        (plan?.groups ?? []).filter { $0.role == name.role && $0.name != name && isWanted($0.name) }
     }
 
     public func suspicion(at time: LogTime) -> Suspicion {

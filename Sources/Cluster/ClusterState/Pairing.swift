@@ -153,13 +153,19 @@ extension ReplicatedState {
         instances.filter { $0.role == .decode && isSelected($0) }.map(ranks(of:)).reduce(0, +)
     }
 
-    /// Whether a new decode instance loads, or waits for its launch.
-    var awaitsDecode: Bool {
+    /// Whether a new decode instance loads, or waits for its launch or its nodes.
+    private var awaitsDecode: Bool {
         groups.contains { group in
             guard group.name.role == .decode else { return false }
             guard let decode = current(of: group.name) else { return plan?.contains(group.name) ?? true }
             return !decode.takesTraffic
         }
+    }
+
+    /// Whether a decode group with nodes has no instance that serves, not even a predecessor.
+    var isDecodeDown: Bool {
+        let serving = workers.map(\.name)
+        return (plan?.groups ?? []).contains { $0.role == .decode && isWanted($0.name) && !serving.contains($0.name) }
     }
 
     /// The decode instances that still serve, and must be replaced.

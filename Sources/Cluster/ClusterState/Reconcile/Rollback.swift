@@ -92,9 +92,10 @@ struct Rollback: Rules {
     /// Whether the rollout cannot go on without the successor of an unchanged group, as at the limit of MemFabric.
     private func isPrerequisite(_ group: Assignment) -> Bool {
         guard group.role.isEngine, let old = state.servingPredecessor(of: group.name) else { return false }
-        guard !state.isOnTrial(group), !state.isOptional(old) else { return false }
-        let peers = plannedGroups.filter { $0.role == group.role && $0.name != group.name && state.isWanted($0.name) }
-        return peers.allSatisfy(keepsFailing) && state.workers.contains { $0.revision != state.revision }
+        guard !state.isOnTrial(group), !state.isOptional(old), !hasHealthyPeer(group.name) else { return false }
+        // A peer may lack its verdict for a moment.
+        guard state.plannedPeers(of: group.name).allSatisfy(keepsFailing) else { return false }
+        return state.workers.contains { $0.revision != state.revision }
     }
 
     /// The last failure of a group, if it shows that the change is bad, or cannot go on.

@@ -265,7 +265,7 @@ struct Rollout: Rules {
     /// Whether the order for which an instance retired was taken back.
     private func isTakenBack(_ old: Instance) -> Bool {
         switch old.retirement?.reason {
-        case .decodeRankLimit where state.awaitsDecode || !state.outdatedDecodes.isEmpty: return false
+        case .decodeRankLimit where state.isDecodeDown || !state.outdatedDecodes.isEmpty: return false
         // A router also restarts without an order, for its key.
         case .restarted where old.role == .router: return false
         case .deploymentChanged, .drained, .decodeRankLimit, .restarted:

@@ -181,6 +181,15 @@ import Testing
         try expectNoReplacement(by: order, in: &world)
     }
 
+    @Test func `a change during such an order ends too`() throws {
+        var world = try worldAtRankLimit(nodes: 8, .slow)
+        let strategy = Strategy(mayInterrupt: false)
+        world.give(.restart(Role.decode.group(0), strategy))
+        world.run(for: .seconds(30))
+        try expectNoReplacement(by: try #require(Change.lastRole.order(in: world, strategy)), in: &world)
+        #expect(world.state.revision == 3, "\(world.story)")
+    }
+
     @Test(arguments: [1, 5])
     func `a change is rolled back if each successor is stopped after its load`(budget: Int) throws {
         var world = try Self.oneDecode.world()
