@@ -179,6 +179,9 @@ extension ReplicatedState {
         }
         if roleServes { return true }
         guard let planned = plan?.group(group) else { return provenRevision > 0 }
+        // This comparison is much faster than that of the commands.
+        let source = plan.flatMap { deployment(ofRevision: $0.revision) }
+        if revisions.contains(where: { $0.isProven && $0.deployment == source }) { return true }
         return revisions.contains { $0.isProven && $0.deployment.runsTheSame(planned) }
     }
 
@@ -263,8 +266,12 @@ extension ReplicatedState {
     private mutating func trimHistory() {
         let inUse = Set(running.map(\.revision) + neededRevisions)
         var bytes = 0
-        let newest = revisions.suffix(Self.historyLimit).reversed().prefix {
-            bytes += $0.deployment.encoded.count
+        // Fallbacks and rollbacks repeat a few deployments, so each is encoded only once.
+        var sizes: [(deployment: Deployment, bytes: Int)] = []
+        let newest = revisions.suffix(Self.historyLimit).reversed().prefix { revision in
+            let size = sizes.first { $0.deployment == revision.deployment }?.bytes ?? revision.deployment.encoded.count
+            sizes.append((revision.deployment, size))
+            bytes += size
             return bytes <= Self.historyLimitBytes
         }
         let kept = inUse.union(newest.map(\.number))

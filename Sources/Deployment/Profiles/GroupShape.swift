@@ -49,7 +49,10 @@ extension Role {
 
 extension GroupName {
     /// The role at the beginning of the name. Nil if no role has such a name.
-    public var role: Role? { Role(rawValue: String(name.prefix { $0 != "-" })) }
+    public var role: Role? {
+        let word = name.utf8.prefix { $0 != UInt8(ascii: "-") }
+        return Role(rawValue: String(decoding: word, as: UTF8.self))
+    }
 }
 
 extension Profile {

@@ -32,13 +32,20 @@ public struct Template: Hashable, Sendable {
         return start == text.startIndex ? text : result + text[start...]
     }
 
+    /// Each decision expands many templates, and bytes are much faster than characters.
     private var names: [Substring] {
         var names: [Substring] = []
-        var rest = text[...]
-        while let open = rest.utf8.firstIndex(of: UInt8(ascii: "{")) {
-            let name = rest[open...].dropFirst().prefix { $0.isNameCharacter && !$0.isUppercase }
-            rest = rest[name.endIndex...]
-            if rest.first == "}", name.first?.isNumber == false { names.append(name) }
+        var start: String.Index?
+        for index in text.utf8.indices {
+            switch Unicode.Scalar(text.utf8[index]) {
+            case "{": start = text.utf8.index(after: index)
+            case "a"..."z", "_": break
+            case "0"..."9" where index != start: break
+            case "}" where index != start:
+                if let start { names.append(text[start..<index]) }
+                start = nil
+            default: start = nil
+            }
         }
         return names
     }
