@@ -73,8 +73,8 @@ struct OutageText {
     }
 
     private func symptom(_ finding: CanaryFinding) -> String {
-        let requests =
-            finding.isLong == true ? "long prompts" : finding.isPartial == true ? "some requests" : "requests"
+        let isOfLength = finding.isLong == true && finding.isRankStalled != true
+        let requests = isOfLength ? "long prompts" : finding.isPartial == true ? "some requests" : "requests"
         return switch finding.symptom {
         case .timeout: "no answer to \(requests)"
         case .error: "errors for \(requests)"

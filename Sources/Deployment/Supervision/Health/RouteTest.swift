@@ -114,7 +114,11 @@ struct RouteTest: Hashable, Sendable {
         let rotation = (1...slots).map { (start % slots + $0) % slots }
         let free = rotation.first { rank($0)?.hasRoom ?? true }
         wasControl = failing != nil && !wasControl
-        if wasControl, let failing { return kind(failing.isLong ? failing.slot : free ?? failing.slot, isLong: false) }
+        if wasControl, let failing {
+            // The control of a long test differs only in its length, unless its rank admits no request at all.
+            let keepsRank = failing.isLong && results.episode?.last.isRankStalled != true
+            return kind(keepsRank ? failing.slot : free ?? failing.slot, isLong: false)
+        }
         // A fault that has passed may return, so every second test looks for it.
         if var fixed = failing ?? asked ?? (past == last ? nil : past) {
             fixed.rank = fixed.rank ?? rank(fixed.slot)?.number

@@ -73,6 +73,19 @@ private let pair = ["prefill-0", "decode-0"]
         #expect(bench.run(4000) == [] && bench.report(of: "mixed-0")?.delay == .saturated)
     }
 
+    @Test(arguments: [true, false])
+    func `a DP rank that admits nothing is blamed after one control, whichever test meets it`(isLong: Bool) throws {
+        var bench = serving(pair)
+        let earlier = bench.calls.count
+        for _ in 0..<600 where bench.calls.count == earlier || bench.calls.last?.isLong != isLong { bench.run(1) }
+        try #require(bench.calls.last?.isLong == isLong)
+        bench.set("prefill-0", .idle)
+        bench.set("decode-0", .stalls(rank: try #require(bench.calls.last?.rank)))
+        bench.run(35)
+        #expect(bench.failing.mapValues(\.isPartial) == ["decode-0": true])
+        #expect(bench.secondsUntilEnd() != nil && bench.ending == ["decode-0"])
+    }
+
     @Test func `an old prefill that shows no request may wait for a full decode`() {
         var bench = CanaryBench(pair)
         bench.hasCounters = false

@@ -17,6 +17,8 @@ struct CanaryBench {
         /// The transfers of a prefill engine begin, and never end.
         case stuckTransfers
         case bans(rank: Int)
+        /// It has no users, and one DP rank admits nothing.
+        case stalls(rank: Int)
         /// One DP rank of the generator, or all, computes this text.
         case says(String, rank: Int? = nil)
         case varies, refuses
@@ -205,7 +207,7 @@ struct CanaryBench {
         for side in call.route.isEntry ? engines.map(\.shard) : call.route.engines {
             switch self[side] {
             case .losesRequests, .frozen, .stopped, .silent, .stuckTransfers, .longPasses, .full,
-                .awaitsPrefill, .slowNetwork, .holdsTest, .chunks:
+                .awaitsPrefill, .slowNetwork, .holdsTest, .chunks, .stalls(rank):
                 return (nil, nil)
             case .overflows: return (nil, .refused("HTTP 503"))
             case .frozenDetokenizer, .receivesCache: return (done, nil)
@@ -232,6 +234,13 @@ struct CanaryBench {
     }
 
     private func signs(of shard: ShardID, holds: Bool, at time: Int) -> EngineSigns {
+        if case .stalls(let stalled) = self[shard] {
+            var idle = self
+            idle.set(shard.group.name, .idle)
+            var ranks = idle.signs(of: shard, holds: holds, at: time).ranks
+            ranks[stalled].queued = ranks[stalled].held
+            return EngineSigns(ranks, output: 0)
+        }
         let (condition, since) = conditions[shard.group] ?? (.slow(factor: 1), 0)
         var (rank, clock, output) = (EngineSigns.Rank(), time, time)
         var (factor, accepted) = (1, time * 1200)
