@@ -14,6 +14,7 @@ import pathlib
 import shlex
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 
@@ -109,6 +110,9 @@ def judge(scenario, engine, keeps_logs):
     equipment = []
     if "server" in scenario:
         make_steps, equipment = ServerSteps, [scenario["server"]]
+    if "trace" in scenario["steps"].split():
+        # The kernel counts no writes to a tmpfs, so a trace must go to a disk.
+        tempfile.tempdir = "/var/tmp"
     try:
         # A mistake in the scenario must not cost a load.
         make_steps.parse(scenario["steps"])
