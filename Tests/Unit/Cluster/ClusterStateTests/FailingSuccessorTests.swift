@@ -168,8 +168,9 @@ import Testing
     {
         var world = try worldAtRankLimit(nodes: nodes, defect)
         let order = try #require(Change.lastRole.order(in: world, Strategy(mayInterrupt: false)))
+        let before = world.state.running.map(\.id).sorted()
         try expectNoReplacement(by: order, in: &world)
-        #expect(world.state.revision == 3, "\(world.story)")
+        #expect(world.state.revision == 3 && world.state.running.map(\.id).sorted() == before, "\(world.story)")
     }
 
     @Test(arguments: [(6, true), (8, true), (8, false)])
