@@ -9,7 +9,7 @@ from lab.layouts import LAYOUTS
 
 FIGURES = ["silence", "harm", "untold", "alarm", "down", "failed", "loads", "groups"]
 SETTINGS = ["layout", "spares", "tiny", "settings", "router", "scripts", "server", "engines", "users", "words", "pass",
-            "token", "load", "steps", "known_failure"]
+            "token", "load", "steps", "alone", "on_disk", "known_failure"]
 # A problem is over if it has not been seen for so long.
 CALM_SECONDS = 8
 

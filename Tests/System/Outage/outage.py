@@ -110,8 +110,7 @@ def judge(scenario, engine, keeps_logs):
     equipment = []
     if "server" in scenario:
         make_steps, equipment = ServerSteps, [scenario["server"]]
-    if "trace" in scenario["steps"].split():
-        # The kernel counts no writes to a tmpfs, so a trace must go to a disk.
+    if scenario.getboolean("on_disk"):
         tempfile.tempdir = "/var/tmp"
     try:
         # A mistake in the scenario must not cost a load.
@@ -164,7 +163,7 @@ def main():
     if arguments.one:
         return judge(file[arguments.one], arguments.engine, arguments.keep)
 
-    def run_alone(name):
+    def run_isolated(name):
         done = subprocess.run(isolated(sys.executable, *sys.argv, "--one", name), stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True)
         options = ["--engine", arguments.engine] + ([] if arguments.file == SCENARIOS
@@ -181,8 +180,10 @@ def main():
         return f"no scenario for {arguments.engine} in {arguments.file} has one of these words in its name"
     print(f"{len(chosen)} scenarios with the engine {arguments.engine}; each figure has its goal in parentheses",
           flush=True)
+    alone = [name for name in chosen if file[name].getboolean("alone")]
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
-        codes = list(pool.map(run_alone, chosen))
+        codes = list(pool.map(run_isolated, [name for name in chosen if name not in alone]))
+    codes += map(run_isolated, alone)
     failed = len(codes) - codes.count(HOLDS) - codes.count(KNOWN)
     print(f"{codes.count(HOLDS)} hold, {codes.count(KNOWN)} are known failures, {failed} failed")
     return bool(failed)
