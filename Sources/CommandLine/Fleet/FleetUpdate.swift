@@ -126,18 +126,16 @@ public final class FleetUpdate {
         // The agent must become as healthy as it is now.
         var health = try host.health()
         if health == .silent { health = .answers }
+        let before = try host.status()
         // During a rollout, a failed successor ends the readiness. That says nothing about the agent.
-        if health == .ready, try host.status()?.rollout != nil { health = .confirmed }
-        let serving = try host.reportedGroups(onlyServing: true)
+        if health == .ready, before?.rollout != nil { health = .confirmed }
         if change.restarts { console.out("\(host.name): the agent restarts") }
         let job = try install(change, on: host, expecting: health)
         guard job.succeeds() else { throw try failure(of: job) }
-        let running = try host.reportedGroups()
-        if let lost = serving.first(where: { !running.contains($0) }) {
+        if let lost = try before?.loss(until: host.status()) {
             throw CommandFailure(
                 "\(lost) has ended during the change of \(host.name), so no further node is changed",
-                whatToDo:
-                    "`glm-agent why GROUP` shows the cause. Run this command again to continue.")
+                whatToDo: "`glm-agent why GROUP` shows the cause. Run this command again to continue.")
         }
         console.out("\(host.name): done")
         rollbackCalls.append((host, change.installation(of: "old", in: stage, expecting: health, within: limit)))

@@ -113,17 +113,30 @@ public struct RemoteNode {
             let generation: Int
             let serving: Bool?
             let ranks: [Rank]
+
+            var title: String { "\(name) generation \(generation)" }
+            var runs: Bool { ranks.contains { $0.pid != nil } }
         }
 
         struct Rollout: Decodable {}
         public struct Pause: Decodable {}
         struct Maintenance: Decodable { let isRunning: Bool }
 
+        let serving: Bool?
         let groups: [Group]
         let rollout: Rollout?
         public let pause: Pause?
         public let leader: String?
         let maintenance: Maintenance?
+
+        /// Names something that serves in this status, and has ended in the later one.
+        func loss(until later: Status?) -> String? {
+            let running = (later?.groups ?? []).filter(\.runs).map(\.title)
+            let lost = groups.first { $0.runs && $0.serving == true && !running.contains($0.title) }
+            // A rollout ends groups on purpose.
+            if let lost, rollout == nil { return lost.title }
+            return serving == true && later?.serving == false ? "the service" : nil
+        }
     }
 
     /// Nil if the agent does not answer.
@@ -140,17 +153,6 @@ public struct RemoteNode {
         if job.wait() == .exited(code: 255) { try job.value() }
         return job.succeeds() ? ConfigurationText(try job.output(), origin: name) : nil
     }
-
-    /// The groups whose processes the agent reports, such as `decode-0 generation 3`.
-    func reportedGroups(onlyServing: Bool = false) throws -> [String] {
-        let status = try status()
-        // A rollout ends groups on purpose.
-        if onlyServing, status?.rollout != nil { return [] }
-        return (status?.groups ?? [])
-            .filter { $0.ranks.contains { $0.pid != nil } && (!onlyServing || $0.serving == true) }
-            .map { "\($0.name) generation \($0.generation)" }
-    }
-
 }
 
 /// Why a node does not answer.

@@ -114,18 +114,26 @@ class ServingCluster(NodesTest):
         for node in self.nodes:
             node.sh(f"cmp /proc/{node.agent()}/exe /usr/local/bin/glm-agent")
 
-    def test_an_upgrade_stays_if_a_rollout_ends_the_readiness(self):
+    def upgrade_in_a_rollout(self, version, keeps_serving, **expected):
         # The commands ask the agent through `timeout`. This one tells of a rollout that fails during the upgrade.
         node, wrapper = self.nodes[1], "/usr/local/bin/timeout"
-        node.path(wrapper).write_text("""#!/bin/sh
+        node.path(wrapper).write_text(f"""#!/bin/sh
+            code=0 serving=true
+            grep -q agent-{version}-linux /usr/local/bin/glm-agent && code=3 serving={str(keeps_serving).lower()}
             case $* in
-            *"status --json") echo '{"groups": [], "rollout": {}}'; exit ;;
-            *"status --confirmed") grep -q agent-9-linux /usr/local/bin/glm-agent && exit 3 ;;
+            *"status --json") printf '{{"serving": %s, "groups": [], "rollout": {{}}}}' $serving; exit ;;
+            *"status --confirmed") exit $code ;;
             esac
             exec /usr/bin/timeout "$@"
         """)
         self.temporarily(node, f"chmod +x {wrapper}", f"rm {wrapper}")
-        self.glm("upgrade", "-y", "--timeout", "20s", self.archive("9"), nodes="node-2", says=["node-2: done"])
+        self.glm("upgrade", "-y", "--timeout", "20s", self.archive(version), nodes="node-2", **expected)
+
+    def test_an_upgrade_in_a_rollout_continues_if_only_the_readiness_ends(self):
+        self.upgrade_in_a_rollout("9", keeps_serving=True, says=["node-2: done"])
+
+    def test_an_upgrade_in_a_rollout_stops_if_the_service_ends(self):
+        self.upgrade_in_a_rollout("10", keeps_serving=False, code=1, says=["the service has ended"])
 
     def test_an_upgrade_is_rolled_back_by_the_node_itself_if_the_operator_is_gone(self):
         node = self.nodes[1]
