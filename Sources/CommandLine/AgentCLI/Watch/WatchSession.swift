@@ -131,11 +131,7 @@ final class WatchSession {
 
     private func record(_ answer: CanaryAnswer) {
         guard let recording else { return }
-        var answer = answer
-        for shard in answer.call.route.engines {
-            answer[shard].reply = answer[shard].reply?.withoutDetails
-        }
-        let record = watch.canary.record(answer, at: loop.now, wall: loop.wallTime)
+        let record = watch.canary.record(answer, at: loop.now, wall: loop.wallTime).withoutDetails
         do {
             try recording.write(Array((record.json.compact + "\n").utf8))
         } catch {
@@ -146,18 +142,8 @@ final class WatchSession {
 
 extension CanaryAnswer.Reply {
     fileprivate var refusesKey: Bool {
-        [.refused("HTTP 401"), .refused("HTTP 403")].contains(withoutDetails)
-    }
-
-    /// An error may quote an address, a key or a prompt. The verdict does not read it, so only the status stays.
-    fileprivate var withoutDetails: Self {
-        let statusLength = "HTTP 500".count
-        return switch self {
-        case .answered: self
-        case .failed(let text): .failed(String(text.prefix(statusLength)))
-        case .refused(let text): .refused(String(text.prefix(statusLength)))
-        case .unreachable: .unreachable("no connection")
-        }
+        guard case .refused(let text) = self else { return false }
+        return text.hasPrefix("HTTP 401") || text.hasPrefix("HTTP 403")
     }
 }
 
