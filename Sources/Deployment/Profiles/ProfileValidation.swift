@@ -77,8 +77,8 @@ struct ProfileValidation {
         if roles.contains(.prefill), profile.router == nil {
             report(
                 [],
-                "there is no field \"router\": clients need a router of their own to reach prefill and "
-                    + "decode", as: .warning)
+                "there is no field \"router\": unless agent.yaml adds routers, as `endpoint` does, "
+                    + "clients need their own to reach prefill and decode", as: .warning)
         }
 
         for role in profile.roles where role.role != .prefill && role.ports.bootstrap != nil {
