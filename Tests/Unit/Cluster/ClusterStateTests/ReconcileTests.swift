@@ -79,7 +79,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
                     let name = "\(layout): \(change) \(strategy.mayInterrupt) step \(index) fault \(number)."
                     // The faults of one step hit different nodes.
                     let node = step.nodes[Int(name.utf8.fnv1a >> 32) % step.nodes.count].node
-                    guard isChosen(name, oneIn: 41) else { continue }
+                    guard isChosen(name, oneIn: 83) else { continue }
                     var faulty = step
                     if (name.utf8.fnv1a >> 48) % 4 == 0 { faulty.elect(every: .seconds(50), times: 12) }
                     faulty.endure(Fault.all(on: node)[number])

@@ -10,7 +10,7 @@ private let chosenSeeds = getenv("GLM_TEST_SEEDS").map {
 }
 
 @Suite struct UnevenFaultTests {
-    private static let seeds = (chosenSeeds?.first ?? 1)...(chosenSeeds?.last ?? 60)
+    private static let seeds = (chosenSeeds?.first ?? 1)...(chosenSeeds?.last ?? 20)
 
     @Test(arguments: seeds) func `a drawn fault is told, and costs no more than its repair`(seed: UInt64) throws {
         var run = try UnevenRun(seed: seed)

@@ -8,6 +8,11 @@ import Testing
 @testable import Simulation
 
 @Suite struct SeedTests {
+    @Test(arguments: UInt64(61)...75) func `a simulation breaks no invariant`(seed: UInt64) throws {
+        Self.result(of: try SimulationConfiguration.scenario(seed: seed).withDrawnTimes())
+    }
+
+    /// `Tests/run thorough` and `Tests/run simulation` run this test.
     @Test func `sixty simulations reach every fault and state without a broken invariant`() async throws {
         // Preemptions are rare. One of the last two seeds has one.
         let scenarios = try (Array(1...58 as ClosedRange<UInt64>) + [159, 160]).map {
