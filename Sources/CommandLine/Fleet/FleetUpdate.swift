@@ -135,7 +135,7 @@ public final class FleetUpdate {
         if let lost = try before?.loss(until: host.status()) {
             throw CommandFailure(
                 "\(lost) has ended during the change of \(host.name), so no further node is changed",
-                whatToDo: "`glm-agent why GROUP` shows the cause. Run this command again to continue.")
+                whatToDo: "`glm-agent why` shows the cause. Run this command again when the cluster serves.")
         }
         console.out("\(host.name): done")
         rollbackCalls.append((host, change.installation(of: "old", in: stage, expecting: health, within: limit)))
