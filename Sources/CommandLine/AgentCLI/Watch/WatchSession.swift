@@ -131,7 +131,10 @@ final class WatchSession {
 
     private func record(_ answer: CanaryAnswer) {
         guard let recording else { return }
-        let record = watch.canary.record(answer, at: loop.now, wall: loop.wallTime).withoutDetails
+        // An error may quote an address, a key or a prompt, so only its status stays.
+        let record = watch.canary.record(answer, at: loop.now, wall: loop.wallTime).redactingErrors { error in
+            error.hasPrefix("HTTP ") ? String(error.prefix("HTTP 500".count)) : "no status"
+        }
         do {
             try recording.write(Array((record.json.compact + "\n").utf8))
         } catch {

@@ -159,21 +159,18 @@ public struct HealthRecord: Codable, Hashable, Sendable {
 
     public var instant: Instant { .zero + .milliseconds(milliseconds) }
 
-    /// An error may quote an address, a key or a prompt. The verdict does not read it, so only the HTTP status stays.
-    public var withoutDetails: HealthRecord {
-        func status(_ error: String) -> String {
-            error.hasPrefix("HTTP ") ? String(error.prefix("HTTP 500".count)) : ""
-        }
+    /// The record with another text in place of each error. The verdict does not read these texts.
+    public func redactingErrors(_ redact: (String) -> String) -> HealthRecord {
         var (engines, answer) = (engines, answer)
         for index in engines.indices {
             guard case .error(let group, let error) = engines[index].finding?.symptom else { continue }
-            engines[index].finding?.symptom = .error(group, status(error))
+            engines[index].finding?.symptom = .error(group, redact(error))
         }
         for shard in answer.call.route.engines {
             switch answer[shard].reply {
-            case .failed(let error): answer[shard].reply = .failed(status(error))
-            case .refused(let error): answer[shard].reply = .refused(status(error))
-            case .unreachable(let error): answer[shard].reply = .unreachable(status(error))
+            case .failed(let error): answer[shard].reply = .failed(redact(error))
+            case .refused(let error): answer[shard].reply = .refused(redact(error))
+            case .unreachable(let error): answer[shard].reply = .unreachable(redact(error))
             case .answered, nil: break
             }
         }

@@ -6,8 +6,8 @@ import Testing
 @testable import Supervision
 
 @Suite struct HealthRecordTests {
-    @Test(arguments: ["HTTP 500 no path to 127.0.0.7", "127.0.0.7 refuses the connection"])
-    func `a record without details quotes no error`(error: String) {
+    @Test func `a redacted record quotes no error`() {
+        let error = "no path to 127.0.0.7"
         let shard = ShardID(group: GroupName("mixed-0"), generation: Generation(1), rank: .master)
         let wall = WallTime(millisecondsSinceEpoch: 0)
         var engine = CanaryEngine(shard)
@@ -18,7 +18,8 @@ import Testing
             answer.generator.reply = reply
             let record = HealthRecord(
                 milliseconds: 0, wall: wall, engines: [engine], isPrefillDraining: false, answer: answer)
-            #expect(!record.withoutDetails.json.compact.contains("127.0.0"))
+            let redacted = record.redactingErrors { _ in "" }
+            #expect(!redacted.json.compact.contains(error))
         }
     }
 }
