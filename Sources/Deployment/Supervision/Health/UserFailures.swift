@@ -14,29 +14,48 @@ public struct UserFailures: Sendable {
 
     private var increases: [(time: Instant, failures: ShardMetrics.Failures)] = []
     private var serving: (shards: [ShardID], since: Instant)?
+    private var now = Instant.zero
 
     public init() {}
 
     /// `shards` are the groups that serve. When they change, the earlier failures say nothing about the next requests.
     public mutating func add(_ increase: ShardMetrics.Failures, serving shards: [ShardID], at now: Instant) {
-        guard let serving, serving.shards == shards else {
-            serving = (shards, now)
-            increases = []
-            return
+        self.now = now
+        if serving?.shards != shards { serving = (shards, now) }
+        increases.removeAll { now - $0.time >= MetricsWindow.interval + MetricsWindow.length }
+        guard increase != .init() else { return }
+        increases.append((now, increase))
+        removeCancelled()
+    }
+
+    /// For a request whose client has left, the master counts an abort, and any node may count a failed transfer.
+    /// The abort may come some readings earlier, or one later.
+    private mutating func removeCancelled() {
+        for recent in increases.indices where now - increases[recent].time < MetricsWindow.interval * 2 {
+            for other in increases.indices {
+                let count = min(increases[recent].failures.transfers, increases[other].failures.aborted)
+                increases[recent].failures.transfers -= count
+                increases[other].failures.aborted -= count
+            }
         }
-        increases.removeAll { now - $0.time >= MetricsWindow.length }
-        if now - serving.since > Self.counterDelay, increase != .init() { increases.append((now, increase)) }
     }
 
     /// Nil if few requests fail. `requestsPerSecond` counts those that have ended in an engine, in any way.
     public func percent(requestsPerSecond: Double) -> Int? {
-        func sum(_ count: (ShardMetrics.Failures) -> UInt64) -> Double {
-            increases.reduce(0) { $0 + Double(count($1.failures)) }
-        }
-        // SGLang counts a failed transfer also for a request whose client has left.
-        let failed = max(sum(\.errors), sum(\.transfers) - sum(\.aborted))
+        let transfers = sum(\.transfers, leastAge: MetricsWindow.interval)
+        // An idle master is read less often. Until its next reading, it shows neither aborts nor ended requests.
+        let ended = requestsPerSecond * MetricsWindow.length.inSeconds
+        let failed = max(sum(\.errors, leastAge: .zero), min(transfers, ended))
         guard failed >= Self.leastCount else { return nil }
-        let percent = Int(100 * failed / max(requestsPerSecond * MetricsWindow.length.inSeconds, failed))
+        let percent = Int(100 * failed / max(ended, failed))
         return percent >= Self.leastPercent ? percent : nil
+    }
+
+    /// The increase in the window that ended `leastAge` ago. Only the present groups count.
+    private func sum(_ counter: (ShardMetrics.Failures) -> UInt64, leastAge: Duration) -> Double {
+        guard let serving else { return 0 }
+        let ages = leastAge..<leastAge + MetricsWindow.length
+        return increases.filter { ages.contains(now - $0.time) && $0.time - serving.since > Self.counterDelay }
+            .reduce(0) { $0 + Double(counter($1.failures)) }
     }
 }

@@ -221,7 +221,7 @@ private let pair = ["prefill-0", "decode-0"]
 
     /// Each row has the increases within 5 s, in which 50 requests end.
     @Test(
-        arguments: [(10, 0, 0, 20), (0, 10, 0, 20), (0, 10, 10, nil), (1, 0, 0, nil)]
+        arguments: [(10, 0, 0, 20), (0, 10, 0, 20), (0, 10, 10, nil), (0, 15, 10, 10), (1, 0, 0, nil)]
             as [(UInt64, UInt64, UInt64, Int?)])
     func `cancelled requests and rare errors do not count as failing users`(
         errors: UInt64, transfers: UInt64, aborted: UInt64, percent: Int?
@@ -231,5 +231,27 @@ private let pair = ["prefill-0", "decode-0"]
         (increase.errors, increase.transfers, increase.aborted) = (errors, transfers, aborted)
         for step in 0..<20 { recent.add(increase, serving: [], at: .zero + .seconds(step * 5)) }
         #expect(recent.percent(requestsPerSecond: 10) == percent)
+    }
+
+    /// Clients cancel during eight readings. The failed transfers come `lag` readings after the aborts.
+    @Test(arguments: -1...3, [3, 10])
+    func `cancelled requests do not count, whichever node is read first`(lag: Int, start: Int) {
+        let cancels = start..<start + 8
+        var recent = UserFailures()
+        for step in 0..<40 {
+            var increase = ShardMetrics.Failures()
+            increase.aborted = cancels.contains(step) ? 10 : 0
+            increase.transfers = cancels.contains(step - lag) ? 10 : 0
+            recent.add(increase, serving: [], at: .zero + .seconds(step * 5))
+            #expect(recent.percent(requestsPerSecond: 2) == nil, "step \(step)")
+        }
+    }
+
+    @Test func `failed transfers count only when the master shows the ends of requests`() {
+        var recent = UserFailures()
+        var increase = ShardMetrics.Failures()
+        increase.transfers = 10
+        for step in 0..<20 { recent.add(increase, serving: [], at: .zero + .seconds(step * 5)) }
+        #expect(recent.percent(requestsPerSecond: 0) == nil && recent.percent(requestsPerSecond: 2) == 100)
     }
 }
