@@ -51,7 +51,7 @@ public final class NodeExaminer {
 
     /// Examines the host without an agent. `weights` is their directory; nil leaves them out.
     public func examine(weights: String?, completion: @escaping (NodeExamination) -> Void) {
-        takeInventory(InventoryRequest(weights: weights)) { [self] in
+        takeInventory(InventoryRequest(weights: weights), isForPerson: true) { [self] in
             completion(NodeExamination(inventory: $0, environment: inherited))
         }
     }
@@ -99,7 +99,7 @@ public final class NodeExaminer {
             if scripts.state != nil, !isForPerson {
                 asked.fabricMaxAge = Self.fabricAgeBesideScripts
             }
-            takeInventory(asked) { [self] inventory in
+            takeInventory(asked, isForPerson: isForPerson) { [self] inventory in
                 idle.learn(from: inventory)
                 // A container inherits nothing from the agent.
                 var found = NodeExamination(
@@ -129,17 +129,17 @@ public final class NodeExaminer {
         return request
     }
 
-    /// Equal requests for a whole inventory share one collection.
-    private func takeInventory(_ asked: InventoryRequest, completion: @escaping (NodeInventory) -> Void) {
-        guard asked.scope == .whole else { return collector.collect(asked, completion: completion) }
+    /// Doctors share one inventory. They never get a periodic one, because it may be older than a repair.
+    private func takeInventory(
+        _ asked: InventoryRequest, isForPerson: Bool, completion: @escaping (NodeInventory) -> Void
+    ) {
+        guard isForPerson else { return collector.collect(asked, completion: completion) }
         if let cached, cached.request == asked, loop.now - cached.at <= Self.maxAge {
             return loop.soon { completion(cached.found) }
         }
         waiting[asked, default: []].append(completion)
         guard waiting[asked]?.count == 1 else { return }
-        var request = asked
-        request.maxAge = Self.maxAge
-        collector.collect(request) { [self] inventory in
+        collector.collect(asked) { [self] inventory in
             cached = (asked, inventory, loop.now)
             for completion in waiting.removeValue(forKey: asked) ?? [] { completion(inventory) }
         }

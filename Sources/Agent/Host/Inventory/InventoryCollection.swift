@@ -32,7 +32,7 @@ final class InventoryCollection {
         self.fabric = fabric
         self.request = request
         self.join = join
-        ask([], maxAge: request.maxAge, NPUTable.init(parsing:), then: received)
+        ask([], maxAge: .zero, NPUTable.init(parsing:), then: received)
     }
 
     /// Adds the answers to the inventory.
@@ -47,7 +47,7 @@ final class InventoryCollection {
         table = answer
         guard let table = answer.value else { return }
         dies = table.dies
-        let maxAge = request.scope == .whole ? request.maxAge : Self.placeMaxAge
+        let maxAge = request.scope == .whole ? .zero : Self.placeMaxAge
         ask(["-l"], maxAge: maxAge, NPUOutput.cardCount) { self.cardCount = $0 }
         if table.hasPhysicalIDs { return dies.indices.forEach(askDie) }
         ask(["-m"], maxAge: Self.placeMaxAge, NPUOutput.chips) { [self] chips in
@@ -70,7 +70,7 @@ final class InventoryCollection {
             askFabric(index, "-tls", HCCNOutput.isTLSEnabled, \.isTLSEnabled)
         }
         if die.health != .ok || request.scope == .whole {
-            let maxAge = die.health == .ok ? nil : request.maxAge
+            let maxAge = die.health == .ok ? nil : Duration.zero
             ask(["-t", "health"] + chip, maxAge: maxAge, NPUOutput.health) { report in
                 // The kept answer may be that of an alarm that has ended.
                 if die.health == .ok, report.value?.isOK == false {

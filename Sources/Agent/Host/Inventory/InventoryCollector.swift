@@ -17,8 +17,6 @@ public struct InventoryRequest: Hashable, Sendable {
     public var image: ContainerImage?
     /// The variables that are set after the scripts, before Python is asked.
     public var searchPaths: [NamedValue] = []
-    /// How old a cached answer of npu-smi may be.
-    public var maxAge: Duration
     /// How old a cached answer of hccn_tool may be.
     public var fabricMaxAge = Duration.zero
     /// How much to collect.
@@ -37,13 +35,11 @@ public struct InventoryRequest: Hashable, Sendable {
 
     public init(
         weights: String? = nil, python: String = "python3",
-        sources: [String] = AscendEnvironment.standardScripts,
-        maxAge: Duration = .zero, scope: Scope = .whole
+        sources: [String] = AscendEnvironment.standardScripts, scope: Scope = .whole
     ) {
         self.weights = weights
         self.python = python
         self.sources = sources
-        self.maxAge = maxAge
         self.scope = scope
     }
 }

@@ -71,6 +71,17 @@ let timeout = Duration.seconds(90)
         #expect(reason.hasPrefix("is held by process \(getpid()) "), "\(reason)")
     }
 
+    @Test func `the first doctor gets a new inventory, even right after a periodic one`() throws {
+        var found: [NodeExamination] = []
+        examiner.examineHost(plan([]), .whole, stateDirectory: node.directory) { found.append($0) }
+        try #require(loop.run(within: timeout) { found.count == 1 })
+        for count in 2...3 {
+            examiner.examine(plan([]), at: endpoint.host, stateDirectory: node.directory) { found.append($0) }
+            try #require(loop.run(within: timeout) { found.count == count })
+        }
+        #expect(found.map { $0.ageSeconds != nil } == [false, false, true])
+    }
+
     @Test func `checking a port does not prevent its shard from using it`() throws {
         #expect(try ports(.waitsForPorts).isEmpty)
         let shard = try StreamListener(loop, on: endpoint) { $0.close() }
