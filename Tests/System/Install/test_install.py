@@ -122,7 +122,7 @@ class ServingCluster(NodesTest):
             grep -q agent-{version}-linux /usr/local/bin/glm-agent && code=3 serving={str(keeps_serving).lower()}
             case $* in
             *"status --json") printf '{{"serving": %s, "groups": [], "rollout": {{}}}}' $serving; exit ;;
-            *"status --confirmed") exit $code ;;
+            *"status --confirmed") [ $code = 0 ] || exit $code ;;
             esac
             exec /usr/bin/timeout "$@"
         """)
