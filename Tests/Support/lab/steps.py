@@ -178,7 +178,8 @@ class Steps:
             codes = set()
             for _ in range(int(count)):
                 body = Question(tokens=2_000_000).body() | {"stream": False}
-                codes.add(ask(f"{self.service.url}/v1/chat/completions", body)[0])
+                code, text = ask(f"{self.service.url}/v1/chat/completions", body)
+                codes.add(code or text)
                 time.sleep(0.2)
             return codes
         if (codes := set().union(*at_once(send, range(int(users))))) != {400}:
