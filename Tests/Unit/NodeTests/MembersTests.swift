@@ -249,6 +249,19 @@ import WireProtocol
         #expect(cluster.processes(of: "prefill-0") == prefill)
     }
 
+    @Test func `a group stays on a removed node that is back, if its successors fail`() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 6) { $0.breaksLoneRestarts = true }
+        cluster.settleAndRest()
+        let leader = try #require(cluster.leader)
+        let removed = cluster.simulation.nodes[try #require(cluster.nodes(of: "decode-0").first { $0 != leader })]
+        let before = cluster.processes
+        #expect(try cluster.ask(leader, .members(.remove(removed.node, isForced: true))).isAccepted)
+        cluster.wait { $0.processes != before }
+        #expect(try cluster.ask(leader, .members(.add(removed))).isAccepted)
+        cluster.settle(within: .seconds(120))
+        #expect(cluster.processes == before)
+    }
+
     @Test func `an operator can move the leadership and the votes`() throws {
         var cluster = try cluster(5)
         let leader = try #require(cluster.leader)

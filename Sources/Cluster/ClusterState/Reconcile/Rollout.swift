@@ -273,6 +273,9 @@ struct Rollout: Rules {
             let mustMove = isDrained || state.faultyRank(of: old.assignment) != nil
             let mustRestart = old.pairing.isAtRankLimit || old.restartOrder != nil
             return old.revision == state.revision && !mustMove && !mustRestart
+        // A removed node may be a member again. Nothing else would end the attempts to leave it.
+        case .planChanged where state.hasFailed(old.name):
+            return plan(afterChange: { $0.reinstate(old, stamp) }).group(old.name) == old.assignment
         default: return false
         }
     }

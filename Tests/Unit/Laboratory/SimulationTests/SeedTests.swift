@@ -72,7 +72,7 @@ import Testing
         Self.result(of: try .scenario(seed: seed))
     }
 
-    @Test(arguments: [360, 515, 597, 670, 1004, 1441, 2277, 2585] as [UInt64])
+    @Test(arguments: [360, 515, 597, 670, 1004, 1441, 2277, 2585, 9869] as [UInt64])
     func `seeds that once failed with drawn times break no invariant any more`(seed: UInt64) throws {
         Self.result(of: try SimulationConfiguration.scenario(seed: seed).withDrawnTimes())
     }
