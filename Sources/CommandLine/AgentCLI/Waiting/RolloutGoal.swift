@@ -116,7 +116,7 @@ struct RestartedGoal: Goal {
     /// It may be that of a prefill group which had to restart too.
     private func failureThatEndedOrder(in status: ClusterStatus) -> (group: String, ClusterStatus.Failure)? {
         guard let now = status.allGroups.first(where: { $0.name == group }), now.state == .ready,
-            now.generation == ended, status.rollout?.pending.contains(group) != true
+            let ended, now.generation <= ended, status.rollout?.pending.contains(group) != true
         else { return nil }
         for other in [now] + status.groups {
             let earlier = before.allGroups.first { $0.name == other.name }?.lastFailure?.generation ?? 0

@@ -144,11 +144,13 @@ import Testing
         #expect(pending(restart, status(generation: 2)) == [])
     }
 
-    @Test func `a restart that is given up ends the wait, unless that was an earlier one`() {
+    /// With `ended` 2, the order has met a successor that was loading.
+    @Test(arguments: [1, 2] as [UInt64])
+    func `a restart that is given up ends the wait, unless that was an earlier one`(ended: UInt64) {
         var now = status()
         now.groups[0].lastFailure = StatusSamples.failure
         now.groups[0].lastFailure?.generation = 3
-        let goals = [status(), now].map { RestartedGoal(group: "decode-0", ended: 1, before: $0) }
+        let goals = [status(), now].map { RestartedGoal(group: "decode-0", ended: ended, before: $0) }
         #expect(goals.map { pending($0, now) } == [["the restart!"], ["decode-0"]])
     }
 
