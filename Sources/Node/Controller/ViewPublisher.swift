@@ -28,7 +28,6 @@ struct ViewPublisher: Sendable {
         let instances: [Instance]
         let taints: [Taint]
         let absent: Set<NodeID>
-        let down: [InstanceID]
         /// The voters without which no majority is left.
         let neededVoters: [NodeID]
         let isPaused: Bool
@@ -43,8 +42,10 @@ struct ViewPublisher: Sendable {
     mutating func forecast(_ cluster: ClusterKnowledge, _ seen: Observations) {
         let state = cluster.state
         // The costs during a load would be outdated at once. During a rollout, each preview would also run all its
-        // steps, and that can take longer than the election timeout.
-        let isSettled = state.running.allSatisfy { $0.hasLoaded && state.change(of: $0) == nil }
+        // steps, and that can take longer than the election timeout. A preview never repairs a group that is down.
+        let isSettled = state.running.allSatisfy {
+            $0.hasLoaded && state.change(of: $0) == nil && seen.instances[$0.id]?.verdict.answers != .no
+        }
         guard isSettled, state.retired.isEmpty else {
             lossCosts = nil
             return
@@ -53,7 +54,6 @@ struct ViewPublisher: Sendable {
         let hasSpareVoter = (voters.count - 1) * 2 > cluster.view.participants.voters.count
         let basis = LossBasis(
             epoch: state.epoch, instances: state.instances, taints: state.taints, absent: Set(seen.absences.keys),
-            down: seen.instances.filter { $0.value.verdict.answers == .no }.keys.sorted(),
             neededVoters: hasSpareVoter ? [] : voters, isPaused: state.pause != nil)
         guard basis != lossCosts?.basis else { return }
         let nodes = SchedulerInput(state, seen, at: cluster.stamp)

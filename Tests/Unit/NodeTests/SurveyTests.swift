@@ -104,7 +104,7 @@ extension Cluster {
         #expect(try cluster.status((lost + 1) % 4).lossCosts.map(\.outcome) == [.full])
     }
 
-    @Test func `the cost of a loss falls when a group answers again`() throws {
+    @Test func `the cost of a loss is not known while a group gives no answers`() throws {
         let cluster = try serving(nodes: 5)
         let leader = try #require(try cluster.machine(cluster.leader ?? 0).leadership.controller?.cluster)
         var (publisher, steps) = (ViewPublisher(at: leader.now), StepQueue())
@@ -116,7 +116,7 @@ extension Cluster {
         let healthy = ReportReading(cluster: leader).nodes
         var prefillIsDown = healthy
         prefillIsDown.instances[leader.state.record(of: GroupName("prefill-0")).id] = InstanceFacts()
-        #expect(outcomes(prefillIsDown) == [.full, .outage])
+        #expect(outcomes(prefillIsDown) == [])
         #expect(outcomes(healthy) == [.full, .full])
     }
 
