@@ -26,12 +26,18 @@ struct Outage {
         /// A lower value explains more.
         fileprivate var order: Int {
             switch self {
-            case .lost: 0
-            case .blocked: 1
-            case .failed: 2
-            case .failsTests: 3
-            case .hindered, .service, .other: 4
+            case .lost(_, isBack: false): 0
+            case .lost(_, isBack: true): 1
+            case .blocked: 2
+            case .failed: 3
+            case .failsTests: 4
+            case .hindered, .service, .other: 5
             }
+        }
+
+        /// Whether one sentence tells both causes.
+        fileprivate func joins(_ other: Cause?) -> Bool {
+            if case .lost = self { order == other?.order } else { false }
         }
     }
 
@@ -87,7 +93,7 @@ struct OutageAnalysis {
         let first = own.min { order($0) < order($1) }
         guard let name = first?.group ?? down.first else { return nil }
         let isStopped = state.record(of: name).isStoppedByOperator
-        let apart = own.filter { $0.group != name && ($0.cause.order > 0 || first?.cause.order != 0) }.map(\.group)
+        let apart = own.filter { $0.group != name && !$0.cause.joins(first?.cause) }.map(\.group)
         let groups = down.filter { !apart.contains($0) && state.record(of: $0).isStoppedByOperator == isStopped }
         var main = first?.cause ?? (isStopped ? .service(.stopped) : commonCause(groups))
         if case .lost(_, let isBack) = first?.cause {

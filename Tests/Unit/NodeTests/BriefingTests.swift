@@ -46,6 +46,19 @@ import WireProtocol
         expectGolden(Array(lasting).uniqued.joined(separator: "\n"), "Tests/Support/Golden/outage-\(outage).txt")
     }
 
+    @Test(arguments: [
+        (0, "node-1 is lost, so prefill-0 is down. decode-0 is also down."),
+        (2, "node-3 is lost, so decode-0 is down. prefill-0 is also down."),
+    ])
+    func `a node that stays off after a power cut explains only its own group`(off: Int, cause: String) throws {
+        var cluster = try Cluster(.onePrefill, nodes: 4) { $0.loads = .seconds(10)...Duration.seconds(11) }
+        cluster.settleAndRest()
+        for index in cluster.indices { cluster.simulation.crashHost(index) }
+        for index in cluster.indices where index != off { cluster.simulation.boot(index) }
+        cluster.pass(.seconds(10))
+        #expect(try cluster.status(1).briefing?.cause == cause)
+    }
+
     private func cause(_ outage: Case, in cluster: inout Cluster) throws {
         switch outage {
         case .lostNode, .lostNodeWithoutSpare, .lostNodeWithFallback, .lostPrefillNode: cluster.simulation.crashHost(3)
