@@ -235,7 +235,7 @@ final class FleetRun {
             return .success
         }
         let goal = RolloutGoal(
-            rolledBackBefore: try control.status().undone?.revision,
+            revision: invocation.agreedRevision(), rolledBackBefore: try control.status().undone?.revision,
             isFirstStart: cluster?.state.provenRevision ?? 0 == 0)
         return try invocation.wait(for: goal, within: invocation.waitLimit(), settling: .seconds(1))
     }

@@ -31,7 +31,7 @@ func scaleGroups(_ invocation: Invocation) throws -> ExitCode {
             return (name: String(parts[0]), value: count)
         })
     return try invocation.order("/v1/scale", body) {
-        RolloutGoal(rolledBackBefore: $1.undone?.revision)
+        RolloutGoal(revision: invocation.agreedRevision(), rolledBackBefore: $1.undone?.revision)
     } afterYes: {
         try invocation.takeLock()
     }
@@ -139,8 +139,9 @@ extension Invocation {
         }
         let settings = (try? difference.get()).map { DifferenceView(answer: $0).settings } ?? []
         let code = try order("/v1/apply", body, settings: settings, stepsBack: stepsBack) {
+            let revision = agreedRevision()
             try whenAgreed()
-            return RolloutGoal(rolledBackBefore: $1.undone?.revision, fallbackBefore: $1.fallback)
+            return RolloutGoal(revision: revision, rolledBackBefore: $1.undone?.revision, fallbackBefore: $1.fallback)
         } afterYes: {
             try (lock ?? takeLock)()
             guard let shown = state?.wantedRevision?.number else { return }
@@ -157,6 +158,12 @@ extension Invocation {
             try takeBack(deployment, to: before)
         }
         return code
+    }
+
+    /// Nil before the first revision, and if no majority confirms it now. If that lasts, the wait reports it.
+    func agreedRevision() -> UInt64? {
+        guard let status: ClusterStatus = try? control.confirmed("/v1/status"), status.revision > 0 else { return nil }
+        return status.revision
     }
 
     /// A change that the launch gate has refused would otherwise go on, with its outage, when nobody expects it.

@@ -9,6 +9,8 @@ import Supervision
 
 /// Every group runs the wanted deployment and serves.
 struct RolloutGoal: Goal {
+    /// The revision in force after this order. Nil if any revision will do.
+    var revision: UInt64?
     /// A revision that was rolled back before this order.
     var rolledBackBefore: UInt64?
     /// Before the first start, the operator may still copy the weights, or end the engines of the scripts.
@@ -29,6 +31,10 @@ struct RolloutGoal: Goal {
             return GoalState(pending: [
                 Pending(subject: "the change", state: "has ended", obstacle: .lasting(why))
             ])
+        }
+        if let revision, status.revision > revision {
+            let why = "revision \(status.revision) has replaced this change: see `glm-agent deployment --history`"
+            return GoalState(pending: [Pending(subject: "the change", state: "is replaced", obstacle: .lasting(why))])
         }
         var progress = ServingGoal(skipsStopped: true).progress(at: status)
         progress.warnings = status.groups.flatMap(\.gate).softwareRisks

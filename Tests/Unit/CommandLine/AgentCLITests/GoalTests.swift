@@ -179,6 +179,13 @@ import Testing
         #expect(pending(RolloutGoal(rolledBackBefore: 2), now) == [])
     }
 
+    @Test func `a change that another order has replaced is not done`() {
+        var now = status()
+        now.revision = 3
+        #expect(pending(RolloutGoal(revision: 3), now) == [])
+        #expect(pending(RolloutGoal(revision: 2), now) == ["the change!"])
+    }
+
     @Test func `without a terminal, only a change is printed`() {
         var follower = Follower(at: .zero, limit: .seconds(60))
         let printed = [GroupCondition.waiting, .waiting, .starting].map { state in
