@@ -49,7 +49,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         serving ?? (unverified != nil || service.capacity.map(\.serving).min() ?? 0 > 0)
     }
     public var service = ServiceStatus()
-    /// What the loss of one node would cost now. Empty while nothing serves, and while a group is down or loads.
+    /// What the loss of one node would cost now. Empty unless each running group has loaded and answers.
     public var lossCosts: [LossCost] = []
     /// Why the cluster is not ready, most important first.
     public var reasons: [String]
