@@ -82,9 +82,9 @@ extension EnginesTests {
             #expect(bench.runToStart())
             let engine = try #require(bench.startedProcess.flatMap(ProcessIdentity.init(of:)))
             bench.host.close()
-            // An agent does this if it finds no claim for too long.
-            try Files.remove(bench.directory.claimFile)
-            try ShimClaim.abandoned.make(in: bench.directory)
+            // An agent writes this if it finds no claim for too long. The test does it in one step, because the shim
+            // restores a claim that is missing.
+            try Record(ShimClaim.abandoned).write(to: bench.directory.claimFile)
             #expect(bench.run { !engine.isAlive })
         }
     }
