@@ -160,6 +160,23 @@ extension EndToEnd {
             }
         }
 
+        @Test(arguments: ["apply", "scale"])
+        func `a change fails if a second operator undoes it during its wait`(name: String) throws {
+            var settings = ClusterSettings()
+            settings.spares = 2
+            settings.environment = ["GLM_REHEARSAL_LOAD_SECONDS": "8"]
+            try TestCluster.run(settings) { cluster in
+                try cluster.waitUntilReady()
+                let change = name == "apply" ? try changedFile(cluster) : "prefill=2"
+                let first = try cluster.begin([name, change, "--yes", "--socket", cluster.nodes[0].socket])
+                try cluster.wait(for: "a new group that starts") { first.output.contains(" starting") }
+                let undone = try cluster.ask(cluster.nodes[1], ["apply", "--undo", "--yes"])
+                #expect(undone.code == 0, "\(undone.output)")
+                #expect(try first.exitCode() == 1, "\(first.output)")
+                #expect(first.errorOutput.contains("revision 3 has replaced this change"), "\(first.errorOutput)")
+            }
+        }
+
         @Test func `scale starts and ends only the difference`() throws {
             var settings = ClusterSettings()
             settings.spares = 2

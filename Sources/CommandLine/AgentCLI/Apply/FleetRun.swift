@@ -127,8 +127,8 @@ final class FleetRun {
 
     private func drain(_ names: [String]) throws {
         try handOver()
-        let code = try invocation.order("/v1/drain", OrderBody(nodes: names)) {
-            DrainedGoal(nodes: names, isForced: false, before: $1, mayReturn: false)
+        let code = try invocation.order("/v1/drain", OrderBody(nodes: names)) { _, before, _ in
+            DrainedGoal(nodes: names, isForced: false, before: before, mayReturn: false)
         }
         guard code != .success || !waits else { return }
         throw CommandFailure(
@@ -222,8 +222,8 @@ final class FleetRun {
         guard try control.state().current(of: router)?.id == cluster?.state.current(of: router)?.id else {
             return .success
         }
-        return try invocation.order("/v1/restart", OrderBody(group: router.name)) {
-            RestartedGoal(group: router.name, ended: $0.generation, before: $1)
+        return try invocation.order("/v1/restart", OrderBody(group: router.name)) { answer, before, _ in
+            RestartedGoal(group: router.name, ended: answer.generation, before: before)
         }
     }
 
@@ -235,7 +235,7 @@ final class FleetRun {
             return .success
         }
         let goal = RolloutGoal(
-            revision: invocation.agreedRevision(), rolledBackBefore: try control.status().undone?.revision,
+            revision: try invocation.awaitOrders(), rolledBackBefore: try control.status().undone?.revision,
             isFirstStart: cluster?.state.provenRevision ?? 0 == 0)
         return try invocation.wait(for: goal, within: invocation.waitLimit(), settling: .seconds(1))
     }

@@ -48,14 +48,14 @@ func showPlan(_ invocation: Invocation) throws -> ExitCode {
 
 func restartGroup(_ invocation: Invocation) throws -> ExitCode {
     let group = invocation.subject
-    return try invocation.order("/v1/restart", OrderBody(group: group)) { answer, before in
+    return try invocation.order("/v1/restart", OrderBody(group: group)) { answer, before, _ in
         RestartedGoal(group: group, ended: answer.generation, before: before)
     }
 }
 
 func startGroups(_ invocation: Invocation) throws -> ExitCode {
     let group = invocation.arguments.positional(0)
-    return try invocation.order("/v1/start", OrderBody(group: group)) { _, _ in
+    return try invocation.order("/v1/start", OrderBody(group: group)) { _, _, _ in
         ServingGoal(group: group)
     }
 }

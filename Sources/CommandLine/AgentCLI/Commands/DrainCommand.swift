@@ -16,7 +16,7 @@ func drainNodes(_ invocation: Invocation) throws -> ExitCode {
     let nodes = invocation.arguments.positionals
     let isForced = invocation.arguments.has(.force)
     return try invocation.order("/v1/drain", OrderBody(nodes: nodes, force: isForced)) {
-        _, before in
+        _, before, _ in
         DrainedGoal(nodes: nodes, isForced: isForced, before: before)
     }
 }

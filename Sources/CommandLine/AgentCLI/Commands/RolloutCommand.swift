@@ -30,8 +30,8 @@ func scaleGroups(_ invocation: Invocation) throws -> ExitCode {
             }
             return (name: String(parts[0]), value: count)
         })
-    return try invocation.order("/v1/scale", body) {
-        RolloutGoal(revision: invocation.agreedRevision(), rolledBackBefore: $1.undone?.revision)
+    return try invocation.order("/v1/scale", body) { _, before, revision in
+        RolloutGoal(revision: revision, rolledBackBefore: before.undone?.revision)
     } afterYes: {
         try invocation.takeLock()
     }
@@ -138,10 +138,9 @@ extension Invocation {
             return arguments.has(.exitCode) && deployment != before ? .notReady : .success
         }
         let settings = (try? difference.get()).map { DifferenceView(answer: $0).settings } ?? []
-        let code = try order("/v1/apply", body, settings: settings, stepsBack: stepsBack) {
-            let revision = agreedRevision()
+        let code = try order("/v1/apply", body, settings: settings, stepsBack: stepsBack) { _, old, revision in
             try whenAgreed()
-            return RolloutGoal(revision: revision, rolledBackBefore: $1.undone?.revision, fallbackBefore: $1.fallback)
+            return RolloutGoal(revision: revision, rolledBackBefore: old.undone?.revision, fallbackBefore: old.fallback)
         } afterYes: {
             try (lock ?? takeLock)()
             guard let shown = state?.wantedRevision?.number else { return }
@@ -158,12 +157,6 @@ extension Invocation {
             try takeBack(deployment, to: before)
         }
         return code
-    }
-
-    /// Nil before the first revision, and if no majority confirms it now. If that lasts, the wait reports it.
-    func agreedRevision() -> UInt64? {
-        guard let status: ClusterStatus = try? control.confirmed("/v1/status"), status.revision > 0 else { return nil }
-        return status.revision
     }
 
     /// A change that the launch gate has refused would otherwise go on, with its outage, when nobody expects it.

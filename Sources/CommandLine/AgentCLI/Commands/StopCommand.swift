@@ -24,7 +24,7 @@ extension CommandSpec {
 
 func stopGroups(_ invocation: Invocation) throws -> ExitCode {
     let group = invocation.arguments.positional(0)
-    return try invocation.order("/v1/stop", OrderBody(group: group)) { _, status in
+    return try invocation.order("/v1/stop", OrderBody(group: group)) { _, status, _ in
         StoppedGoal(group: group, generations: status.generations)
     }
 }

@@ -26,11 +26,12 @@ extension OptionSpec {
 
 extension Invocation {
     /// Shows the preview of an order, asks if it interrupts the service, gives it, and waits until its goal is reached.
-    /// `goal` makes the goal from the answer and the status before the order. Without one, the command does not wait.
+    /// `goal` makes the goal from the answer, the status before the order, and the revision after it. Without one, the
+    /// command does not wait.
     /// `settings` are the lines about a new deployment. `afterYes` runs just before the order is given.
     func order(
         _ path: String, _ order: OrderBody, settings: [String] = [], stepsBack: [StepBack] = [],
-        until goal: ((_ answer: OrderAnswer, _ before: ClusterStatus) throws -> any Goal)? = nil,
+        until goal: ((_ answer: OrderAnswer, _ before: ClusterStatus, _ revision: UInt64?) throws -> any Goal)? = nil,
         afterYes: () throws -> Void = {}
     ) throws -> ExitCode {
         let limit = try waitLimit()
@@ -71,16 +72,19 @@ extension Invocation {
             return show(agreed) { _ in answer.text + "\n" }
         }
         prose?.out(answer.text)
-        try awaitOrder()
-        return try wait(for: goal(answer, before), within: limit, settling: .seconds(1), answer: agreed)
+        let revision = try awaitOrders()
+        return try wait(for: goal(answer, before, revision), within: limit, settling: .seconds(1), answer: agreed)
     }
 
-    /// The agent may not have applied the order yet.
-    private func awaitOrder() throws {
+    /// Waits until the agent has applied all orders so far.
+    /// - Returns: the revision in force then. Nil before the first one, and if no majority confirms it now.
+    func awaitOrders() throws -> UInt64? {
         do {
-            let _: MembersAnswer = try control.confirmed("/v1/members")
+            let status: ClusterStatus = try control.confirmed("/v1/status")
+            return status.revision > 0 ? status.revision : nil
         } catch let error as CommandFailure where error.mayPass {
             // The leader or the agent may be gone. If that lasts, the wait reports it.
+            return nil
         }
     }
 
