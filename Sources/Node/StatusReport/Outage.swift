@@ -115,17 +115,18 @@ struct OutageAnalysis {
         report.absentSince(node) != nil && state.cordon(of: node)?.isDraining != true
     }
 
+    private var lostNodes: [NodeID] { report.members.map(\.node).filter(isLost) }
+
     /// A lost node also explains a group that has lent its nodes, and a fallback.
     private func commonCause(_ down: [GroupName]) -> Outage.Cause {
         let isOrdered = down.allSatisfy { state.restartHistory.last(of: $0)?.isOrdered ?? true }
         let cause = status.service.cause ?? (isOrdered ? .change : .failure)
         let lacksNodes = state.isFallback && status.service.waitsFor == .nodes
-        let lost = report.members.map(\.node).filter(isLost)
-        guard lacksNodes || [.nodeLost, .noNodes].contains(cause), !lost.isEmpty else {
+        guard lacksNodes || [.nodeLost, .noNodes].contains(cause), !lostNodes.isEmpty else {
             return .service(cause)
         }
-        let own = lost.filter(down.flatMap(nodes).contains)
-        return .lost(own.isEmpty ? lost : own, isBack: false)
+        let own = lostNodes.filter(down.flatMap(nodes).contains)
+        return .lost(own.isEmpty ? lostNodes : own, isBack: false)
     }
 
     /// The nodes of the last generation, and those that the group has lost since it served.
@@ -164,7 +165,9 @@ struct OutageAnalysis {
             // An engine often fails before its lost node is noticed.
             return status.service.cause == .nodeLost ? nil : .failed(name, failure)
         }
-        return .lost([NodeID(node)], isBack: true)
+        // Its own node is back, but another group may have taken it.
+        let lacksLostNodes = group(name)?.availability.unplaced == true && !lostNodes.isEmpty
+        return lacksLostNodes ? .lost(lostNodes, isBack: false) : .lost([NodeID(node)], isBack: true)
     }
 
     private func repair(of name: GroupName) -> Outage.Repair {

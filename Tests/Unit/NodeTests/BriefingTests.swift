@@ -59,6 +59,17 @@ import WireProtocol
         #expect(try cluster.status(1).briefing?.cause == cause)
     }
 
+    @Test func `a lost node explains the group that has given its nodes to another one`() throws {
+        var cluster = try Cluster(.twoPrefills, nodes: 6) { $0.loads = .seconds(10)...Duration.seconds(11) }
+        cluster.settleAndRest()
+        for index in cluster.indices { cluster.simulation.crashHost(index) }
+        for index in cluster.indices.dropLast() { cluster.simulation.boot(index) }
+        cluster.pass(.seconds(10))
+        cluster.wait(.seconds(120)) { (try? $0.status(1).serving) == true }
+        let cause = try cluster.status(1).briefing?.cause
+        #expect(cause == "node-6 is lost, so prefill-1 is down.")
+    }
+
     private func cause(_ outage: Case, in cluster: inout Cluster) throws {
         switch outage {
         case .lostNode, .lostNodeWithoutSpare, .lostNodeWithFallback, .lostPrefillNode: cluster.simulation.crashHost(3)
