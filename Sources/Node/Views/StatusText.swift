@@ -21,8 +21,7 @@ extension NotReady {
         case .stopped: "the deployment is stopped by the operator"
         case .noPlan(let why): "no plan: \(why.text)"
         case .group(let group, let isRoleDown):
-            "\(group.name) \(group.availability.serving == true ? "serves, but is" : "is") \(group.stateText)"
-                + (isRoleDown ? "; no \(group.role) group serves" : "")
+            "\(group.subjectText) is \(group.stateText)" + (isRoleDown ? "; no \(group.role) group serves" : "")
         case .router(let router, let isOnly):
             "\(isOnly ? "the router" : router.name) is \(router.stateText)"
         case .address(let verdict):
@@ -67,6 +66,12 @@ extension NoLeader {
 }
 
 extension ClusterStatus.Group {
+    /// A degraded generation may serve itself. In each other state, a predecessor serves.
+    fileprivate var subjectText: String {
+        guard availability.serving == true else { return name }
+        return state == .degraded ? "\(name) serves, but" : "\(name) serves, but its generation \(generation)"
+    }
+
     fileprivate var stateText: String {
         let detail = why.isEmpty ? "" : ": \(why)"
         return switch state {

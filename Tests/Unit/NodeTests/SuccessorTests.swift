@@ -196,6 +196,18 @@ import Testing
         keepServing(&cluster)
     }
 
+    @Test func `the status does not call a group down if only its successor is`() throws {
+        var cluster = try settled(.onePrefill, nodes: 6)
+        let old = cluster.processes(of: "decode-0")
+        try order("change decode", &cluster)
+        keepServing(&cluster) { $0.processes(of: "decode-0").count == 4 }
+        #expect(try cluster.ask(0, .propose(.pause(for: nil))).isAccepted)
+        let victim = try #require(cluster.processes(of: "decode-0").subtracting(old).first { $0.shard.rank == .master })
+        cluster.simulation.engineEnds(cluster.index(victim.node), victim.shard, .signal(9))
+        keepServing(&cluster) { (try? $0.group("decode-0", by: 0).state) == .down }
+        #expect(try cluster.status(0).reasons.first?.hasPrefix("decode-0 serves, but its generation 2 is down") == true)
+    }
+
     @Test func `a change with which the only router does not start is rolled back`() throws {
         var cluster = try settled(.onePrefill, nodes: 4) {
             $0.failsAtStart = { $0.group.name == "router" && $0.generation == Generation(2) }
