@@ -43,7 +43,7 @@ extension RestartRule {
     /// The fact that makes the rule apply.
     public var text: String {
         switch self {
-        case .served: "a failure while it served"
+        case .served: "a failure of a group that has served"
         case .again(let failedStarts): "failed start \(failedStarts) of a revision that has served"
         case .retry(let failedStarts, let budget): "failed start \(failedStarts) of \(budget)"
         case .otherNode(let node, let isRepeated): Self.fault(of: node, isRepeated)

@@ -252,7 +252,7 @@ private let groupReasons: [(GroupReason, String)] = [
         "for its nodes to be examined; this does not end by itself, an operator must act "
             + "(it has lasted for more than 60 s)"
     ),
-    (.backoff(.served, lastEnd: .rankFailed(crash)), "a failure while it served: \(crashText)"),
+    (.backoff(.served, lastEnd: .rankFailed(crash)), "a failure of a group that has served: \(crashText)"),
     (
         .backoff(.retry(failedStarts: 1, budget: 5), lastEnd: .planChanged),
         "failed start 1 of 5. The last end was not a failure: the plan has changed"
