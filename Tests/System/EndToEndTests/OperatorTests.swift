@@ -21,7 +21,9 @@ extension EndToEnd {
         func `stop ends all shards, start launches them again, and restart restarts one group`() throws {
             try TestCluster.run(ClusterSettings(environment: visibleLoad)) { cluster in
                 try cluster.waitUntilReady()
-                let log = try cluster.begin(["logs", "decode-0/1", "-f", "--socket", cluster.nodes[0].socket])
+                // The number of lines of a load varies, and may exceed what `logs` shows by default.
+                let follow = ["logs", "decode-0/1", "-f", "-n", "200"]
+                let log = try cluster.begin(follow + ["--socket", cluster.nodes[0].socket])
                 try cluster.wait(for: "the log") { log.output.contains("node rank 1 of 2") }
                 try checkThatStopNeedsYes(cluster)
                 let stop = try cluster.ask(cluster.nodes[3], ["stop", "--yes"])
