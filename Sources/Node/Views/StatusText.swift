@@ -66,10 +66,11 @@ extension NoLeader {
 }
 
 extension ClusterStatus.Group {
-    /// A degraded generation may serve itself. In each other state, a predecessor serves.
+    /// If the leader sees a group down that serves, its predecessor serves.
     fileprivate var subjectText: String {
         guard availability.serving == true else { return name }
-        return state == .degraded ? "\(name) serves, but" : "\(name) serves, but its generation \(generation)"
+        let isSuccessor = [.down, .backoff].contains(state) && !availability.isStale
+        return "\(name) serves, but" + (isSuccessor ? " its successor" : "")
     }
 
     fileprivate var stateText: String {
