@@ -63,8 +63,11 @@ public struct EndHistory: Codable, Hashable, Sendable {
     /// The `failures` that the change on trial may have caused.
     public var trialFailures: Int { count { $0.isOpenFailure && $0.isOnTrial } }
 
-    /// How many of the last `failures` in a row were failed tests.
-    public var failedTests: Int { all.filter(\.isOpenFailure).reversed().prefix { $0.evidence?.isTest == true }.count }
+    /// How many of the last `failures` in a row were failed tests. Those with a fault of the group do not count.
+    public var failedTests: Int {
+        let newestFirst = all.filter(\.isOpenFailure).reversed().map(\.evidence)
+        return newestFirst.prefix { $0?.isTest == true }.count { $0?.isOwnFault != true }
+    }
 
     /// Whether the group was down or kept failing when the deployment changed, and has not served steadily since.
     public var failedBeforeChange: Bool {

@@ -18,7 +18,7 @@ public struct GroupView: Hashable, Sendable {
     /// The agreed value. A leader continues from it.
     public var badTime = BadTime()
     public var takesTraffic = true
-    /// Whether failed tests have restarted the group before, and it has no other nodes to try.
+    /// Whether the group has ``EndHistory/failedTests``, and no other nodes to try.
     public var repeatsRestart = false
     /// The ranks in order.
     public var ranks: [RankView]

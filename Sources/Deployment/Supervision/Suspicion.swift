@@ -13,6 +13,8 @@ public struct NodeEvidence: Codable, Hashable, Sendable {
     public let time: LogTime
     /// Whether test requests have ended it.
     let isTest: Bool
+    /// See ``CanaryFinding/isOwnFault``. A leader of 2.1.0 does not send it.
+    private(set) var isOwnFault: Bool?
     let outlook: FailureKind.Outlook
     /// The node that the logs name. Nil if they name none, or several.
     let faultyNode: NodeID?
@@ -26,6 +28,7 @@ public struct NodeEvidence: Codable, Hashable, Sendable {
         self.isStart = isStart
         self.time = time
         isTest = if case .canaryFailed = cause.reason { true } else { false }
+        if case .canaryFailed(_, let finding) = cause.reason, finding.isOwnFault { isOwnFault = true }
         outlook = cause.diagnosis?.outlook ?? .mayHeal
         let causes = cause.possibleNodes(among: nodes, isCrash: !isStart && !isTest)
         faultyNode = causes.count == 1 ? causes[0] : nil

@@ -111,6 +111,8 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
     public var work: TestReport.Delay?
     /// The node of the group that was silent. The group has not answered since.
     public var silentNode: NodeID?
+    /// Whether the group also fails its probe, or loses its output. The evidence may be only a comparison even then.
+    var hasOwnSigns: Bool?
 
     public init(route: [GroupName], rank: Int? = nil, _ symptom: Symptom, _ evidence: Evidence, since: WallTime) {
         self.route = route
@@ -120,10 +122,13 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
         self.since = since
     }
 
+    /// Whether the group shows a fault without a partner.
+    var isOwnFault: Bool { evidence.isDirect || hasOwnSigns == true }
+
     /// Whether the partner may be at fault too, because nothing but the failing pair speaks against the group.
     public var mayLieInPair: Bool {
         let indirect: [Evidence] = [.unexplained, .reportsError, .neverPassed, .failsWithAll, .computesWrongToken]
-        return route.count > 1 && indirect.contains(evidence)
+        return route.count > 1 && indirect.contains(evidence) && !isOwnFault
     }
 
     /// Whether the group still gives right answers, at least to some requests.

@@ -71,6 +71,23 @@ private let mixed = ["mixed-0", "mixed-1"]
 
     @Test(
         arguments: [
+            (pair, "decode-0", .silent, false),
+            (three, "decode-0", .silent, false),
+            (three, "decode-0", .frozenDetokenizer(isFull: false), false),
+            (three, "decode-0", .says("a b"), true),
+            (pair, "prefill-0", .stuckTransfers, true),
+        ] as [([String], String, CanaryBench.Condition, Bool)])
+    func `a partner may be at fault only if the group shows no fault by itself`(
+        groups: [String], group: String, fault: CanaryBench.Condition, mayLieInPair: Bool
+    ) {
+        var bench = serving(groups)
+        bench.set(group, fault)
+        bench.run(100)
+        #expect(bench.failing[group]?.mayLieInPair == mayLieInPair)
+    }
+
+    @Test(
+        arguments: [
             (pair, "prefill-0", .bans(rank: 2)), (three, "prefill-1", .bans(rank: 2)),
             (pair, "decode-0", .says("a b", rank: 2)), (three, "decode-0", .says("a b", rank: 2)),
         ] as [([String], String, CanaryBench.Condition)])

@@ -2,6 +2,7 @@
 
 import Base
 import Diagnosis
+import Profiles
 @testable import Supervision
 import Testing
 
@@ -97,6 +98,15 @@ import Testing
             series.add(Self.crash(Self.failure("exception")), isEngine: true)
             #expect(series.suspicion.crashes(likeLastOf: series) == expected)
         }
+    }
+
+    @Test func `a row of failed tests leaves out those in which the group has shown a fault of its own`() {
+        let route = [Role.prefill.group(0), Role.decode.group(0)]
+        let causes = [CanaryFinding.Evidence.unexplained, .frozen, .failsWithAll].map {
+            let finding = CanaryFinding(route: route, .timeout, $0, since: WallTime(millisecondsSinceEpoch: 0))
+            return EndCause(.canaryFailed(rankPlace(0), finding))
+        }
+        #expect(series(ofStarts: causes).failedTests == 2)
     }
 
     @Test func `only the budget limits the starts of a router`() {
