@@ -17,6 +17,8 @@ final class Handle {
     private(set) weak var loop: Loop?
     /// The object that handles the callbacks.
     weak var owner: AnyObject?
+    /// What a timer calls. It is released when the handle closes, because it may hold the owner of that timer.
+    var onFire: (() -> Void)?
     private var memory: UnsafeMutableRawPointer?
 
     /// Opens a handle. If the loop is closed, the handle is closed from the start.
@@ -62,6 +64,7 @@ final class Handle {
         memory = nil
         base.pointee.data = nil
         uv_close(base) { UnsafeMutableRawPointer($0)?.deallocate() }
+        onFire = nil
     }
 
     private var base: UnsafeMutablePointer<uv_handle_t>? { raw(as: uv_handle_t.self) }

@@ -8,16 +8,15 @@ import CLibuv
 /// A timer that can be armed repeatedly. Dropping it cancels it.
 public final class LoopTimer {
     private let handle: Handle?
-    private let onFire: () -> Void
     private var interval: Duration?
 
     /// A timer that is not armed yet.
     public init(_ loop: Loop, onFire: @escaping () -> Void) {
-        self.onFire = onFire
         handle = try? Handle(uv_timer_t.self, loop: loop, "create a timer") {
             uv_timer_init($0, $1)
         }
         handle?.owner = self
+        if !loop.isClosed { handle?.onFire = onFire }
     }
 
     /// Fires once at that time, or immediately if it has passed. Replaces an earlier deadline.
@@ -64,7 +63,7 @@ public final class LoopTimer {
 
     private func fired() {
         if let interval { start(at: Loop.now + interval) }
-        onFire()
+        handle?.onFire?()
     }
 }
 

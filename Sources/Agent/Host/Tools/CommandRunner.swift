@@ -20,7 +20,6 @@ final class CommandRunner {
     let environment: [String: String]
     /// The environment as it was given. `environment` is the same with `LC_ALL=C` added.
     let environmentOfAgent: [String: String]
-    private var running: [ObjectIdentifier: RunningCommand] = [:]
 
     /// `environment` is the whole environment of the tools. They are found on its `PATH`.
     init(_ loop: Loop, root: HostRoot, environment: [String: String]) {
@@ -71,10 +70,6 @@ final class CommandRunner {
         let command = RunningCommand(subject ?? ([name] + arguments).joined(separator: " "), onGone, completion)
         do throws(UVError) {
             try command.start(loop, specification, within: limit)
-            running[ObjectIdentifier(command)] = command
-            command.onEnd = { [weak self, weak command] in
-                if let command { self?.running[ObjectIdentifier(command)] = nil }
-            }
         } catch {
             let gap = Gap(error.name == "ENOENT" ? .notInstalled : .refused, command.line, error.message)
             loop.soon {
@@ -85,10 +80,10 @@ final class CommandRunner {
     }
 }
 
-/// One running tool. It is finished when its result was reported and its process is reaped.
+/// One running tool. It is finished when its result was reported and its process is reaped. Its timer keeps it alive
+/// until then.
 private final class RunningCommand {
     let line: String
-    var onEnd: () -> Void = {}
     private var child: ChildProcess?
     private var timer: LoopTimer?
     private var outputs: [Int32: [UInt8]] = [1: [], 2: []]
@@ -120,8 +115,7 @@ private final class RunningCommand {
                 }
             }
         }
-        timer = loop.after(limit) { [weak self] in
-            guard let self else { return }
+        timer = loop.after(limit) {
             self.giveUp(Gap(.timedOut, self.line, "gave no answer in \(limit.inSeconds.formatted) s"))
         }
     }
@@ -152,7 +146,7 @@ private final class RunningCommand {
             let bytes = (outputs[1] ?? []) + (outputs[2] ?? [])
             answer(.success(CommandResult(exit: exit, text: String(decoding: bytes, as: UTF8.self))))
         }
-        if completion == nil { onEnd() }
+        if completion == nil { timer = nil }
     }
 
     private func answer(_ result: Result<CommandResult, Gap>) {

@@ -42,6 +42,19 @@ struct CommandRunnerTests {
         #expect(areGone)
     }
 
+    @Test func `a closed loop releases the completion of a running command`() throws {
+        let loop = try Loop()
+        weak var released: CommandRunner?
+        do {
+            let runner = CommandRunner(loop, root: HostRoot(), environment: [:])
+            released = runner
+            runner.run("/bin/true", [], within: timeout) { _ in withExtendedLifetime(runner) {} }
+        }
+        #expect(released != nil)
+        loop.close()
+        #expect(released == nil)
+    }
+
     @Test func `a command with endless output is ended`() throws {
         let result = try run("yes")
         guard case .failure(let gap) = result else {
