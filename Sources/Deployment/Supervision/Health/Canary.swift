@@ -410,8 +410,8 @@ public struct Canary: Hashable, Sendable {
         for (route, test) in tests {
             guard let last = test.results.episode?.last else { continue }
             let mayBeConsequence = last.symptom == .timeout || route.isEntry
-            let isOwnFault = last.isDirect || last.blame?.evidence == .neverScheduled
-            if mayBeConsequence, !isOwnFault { tests[route]?.results.forgetEpisode() }
+            let isExplained = last.isDirect || last.blame?.evidence == .neverScheduled
+            if mayBeConsequence, !isExplained { tests[route]?.results.forgetEpisode() }
         }
     }
 

@@ -113,8 +113,7 @@ public struct CanaryAnalysis: Sendable {
         let haveUsersTokens = canary.sides(of: route).allSatisfy(\.engine.answersUsers)
         var finding = CanaryFinding(episode, on: route, blame.evidence)
         finding.silentNode = engine.silentNode
-        let losesOutput = [.alone, .otherAnswered].contains { episode.last.blame == Blame(blame.engine, $0) }
-        if engine.failsProbe || losesOutput { finding.hasOwnSigns = true }
+        if engine.failsProbe || episode.last.losingOutput == blame.engine { finding.hasOwnSigns = true }
         if isOfPath || (haveUsersTokens && !finding.symptom.isWrongText && !episode.last.isDirect) {
             finding.isPartial = true
         }

@@ -78,6 +78,7 @@ struct LateTest {
         let candidates = suspect.map { [$0] } ?? sides
         failure.isProof = candidates.contains { $0.activity == .stalled && $0.isConclusive }
         failure.working = sides.first { $0.own == .advances }?.shard
+        if suspect?.evidence == .alone { failure.losingOutput = suspect?.shard }
         let hasPartnerReplied = answer.call.route.prefill != nil && sides.count == 1
         if let subject = suspect?.subject, failure.isDirect {
             failure.age = subject.progress.stillFor

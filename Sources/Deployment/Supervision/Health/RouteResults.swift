@@ -28,6 +28,8 @@ struct TestFailure: Hashable, Sendable {
     var isRankStalled = false
     /// Whether decode has running requests, and makes no step.
     var isDecodeStill = false
+    /// The side that makes steps, and gives no output.
+    var losingOutput: ShardID?
 
     /// Whether an engine shows its own fault, whatever the other routes do.
     var isDirect: Bool { blame?.evidence.isDirect == true }

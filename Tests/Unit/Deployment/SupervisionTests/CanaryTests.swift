@@ -76,6 +76,8 @@ private let mixed = ["mixed-0", "mixed-1"]
             (three, "decode-0", .frozenDetokenizer(isFull: false), false),
             (three, "decode-0", .says("a b"), true),
             (pair, "prefill-0", .stuckTransfers, true),
+            // Prefill reports success, and the cache never arrives.
+            (three, "decode-0", .receivesCache, true),
         ] as [([String], String, CanaryBench.Condition, Bool)])
     func `a partner may be at fault only if the group shows no fault by itself`(
         groups: [String], group: String, fault: CanaryBench.Condition, mayLieInPair: Bool
