@@ -83,11 +83,7 @@ public final class SGLangFinder {
     ) {
         let command = SourcedCommand(
             words, source: source, unset: unset, searchPaths: searchPaths, in: container, within: limit)
-        runner.run(command.executable, command.arguments, within: limit) { [self] result in
-            // The caller may drop this object at once, but the runner must live until here.
-            _ = runner
-            completion(result)
-        }
+        runner.run(command.executable, command.arguments, within: limit, completion: completion)
     }
 
     /// The name of MemFabric's wheel.
