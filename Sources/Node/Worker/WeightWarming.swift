@@ -10,7 +10,7 @@ import Profiles
 public struct WeightWarming: Hashable, Sendable {
     public let modelPath: String
     /// A group loads. It may read from the same file server, which knows nothing of idle priority.
-    public let isPaused: Bool
+    public let yieldsToLoad: Bool
 }
 
 extension WeightWarming {
@@ -28,7 +28,7 @@ extension WeightWarming {
         let hasRank = groups.contains { $0.rank(of: local) != nil }
         guard !hasRank, !shards.hasEngine else { return nil }
         let isAnyLoading = running.contains { !$0.hasLoaded }
-        self.init(modelPath: deployment.modelPath, isPaused: isAnyLoading)
+        self.init(modelPath: deployment.modelPath, yieldsToLoad: isAnyLoading)
     }
 }
 

@@ -148,9 +148,9 @@ private func second(_ number: Int64) -> WallTime { WallTime(millisecondsSinceEpo
         let group = try #require(try log.plan().groups.first)
         #expect(decision(of: "node-1") == nil)
         log.commit { $0.launch(group, sglang: Version("0.5.18"), $1) }
-        #expect(decision(of: "node-4")?.isPaused == true)
+        #expect(decision(of: "node-4")?.yieldsToLoad == true)
         log.commit { $0.loaded(InstanceID(group.name, Generation(1)), $1) }
-        #expect(decision(of: "node-4")?.isPaused == false)
+        #expect(decision(of: "node-4")?.yieldsToLoad == false)
         log.agree(.cordon(NodeID("node-4"), .cordon))
         #expect(decision(of: "node-4") == nil)
         #expect(decision(of: "node-3") != nil)

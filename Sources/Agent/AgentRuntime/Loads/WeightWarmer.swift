@@ -40,7 +40,7 @@ final class WeightWarmer {
             (wanted, output, due) = (new, nil, .zero)
             do throws(UVError) { try child?.kill(SIGKILL) } catch { fail(error.description) }
         }
-        guard let wanted, !wanted.isPaused else { return }
+        guard let wanted, !wanted.yieldsToLoad else { return }
         if child == nil {
             if due <= loop.now { start(wanted.modelPath) }
         } else if loop.now - heardAt > Self.silenceLimit {
