@@ -71,7 +71,7 @@ extension Invariants {
                 $0.name.role == taker.role && $0.name != instance.name
             }
             // The next plan may be committed together with the end.
-            guard planned == nil else { return yieldsNodes(instance, state) }
+            guard planned == nil else { return yieldsNodes(instance, state) || endsWithPeer(instance, taker, state) }
             return mustLeave || isBorrowed || wasObsolete(instance, state) || mayPreempt(instance, for: taker, state)
         case .jointRestart:
             return fabric.breaksLoneRestarts && histories.values.contains(where: \.hasFailedTransfer)
@@ -135,6 +135,20 @@ extension Invariants {
                 $0.role == taker.role && $0.name != taker && state.isWanted($0.name)
                     && state.current(of: $0.name)?.hasLoaded ?? false
             }
+    }
+
+    /// Protocols/supervision.md, "A bad node": the loads of a role that is down end together, if each of its groups has
+    /// failed three times on the same nodes.
+    private func endsWithPeer(_ instance: Instance, _ peer: GroupName, _ state: ReplicatedState) -> Bool {
+        let isRoleDown = !state.current.contains { $0.role == instance.role && $0.hasLoaded }
+        guard peer.role == instance.role, !instance.hasLoaded, isRoleDown else { return false }
+        return [instance.name, peer].allSatisfy { name in
+            let launches = histories.filter { $0.key.group == name }
+            let nodes = launches.max { $0.key.generation < $1.key.generation }?.value.group?.nodes.sorted()
+            // The end of the peer is in the same entry of the log, so its reason may not be known yet.
+            let failed = launches.values.filter { $0.hasFailed || $0.endReason?.kind == .failure }
+            return failed.count { $0.group?.nodes.sorted() == nodes } >= 3
+        }
     }
 
     /// The ranks of all decode generations that have run since this launch.

@@ -27,6 +27,21 @@ import WireProtocol
         #expect(text.contains("rank 1 on \(cluster.name(lost))"), "\(text)")
     }
 
+    @Test(arguments: [2, 3])
+    func `a load ends with its last peer only if both have failed three times on their nodes`(rounds: Int) throws {
+        var cluster = try Cluster(.twoPrefills, nodes: 6) { $0.memfabric = "1.1.4" }
+        cluster.settle()
+        for round in 1...rounds {
+            try cluster.killShard("prefill-0", rank: 1)
+            cluster.wait(.seconds(120)) { $0.processes(of: "prefill-0").contains { $0.shard.generation.value > round } }
+            if round < rounds { cluster.settle() }
+            try cluster.killShard("prefill-1", rank: 1)
+            cluster.pass(.seconds(1))
+            cluster.settle(within: .seconds(120))
+        }
+        #expect(try cluster.group("prefill-0", by: 0).generation == (rounds == 3 ? 5 : 3), "\(cluster.story)")
+    }
+
     @Test func `every node shows the last failure after the group serves again`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 4)
         cluster.settle()
