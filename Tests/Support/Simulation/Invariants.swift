@@ -52,6 +52,8 @@ struct Invariants {
     private var generations: [GroupName: Generation] = [:]
     /// The generation of each group up to which all ends are committed. `History.isOver` has the later ones.
     private var endedUpTo: [GroupName: Generation] = [:]
+    /// The first generation of each group whose failure still counts.
+    private(set) var countsFrom: [GroupName: Generation] = [:]
     /// The state at `highestAgreed`.
     private var newestState = ReplicatedState()
     private var newestVersion: UInt64 = 0
@@ -386,6 +388,9 @@ struct Invariants {
                 }
             }
             checkEnds(of: record, state, hosts: hosts, at: now)
+            if record.ends.failures == 0, record.generation > countsFrom[record.name] ?? .none {
+                countsFrom[record.name] = record.generation
+            }
         }
     }
 
