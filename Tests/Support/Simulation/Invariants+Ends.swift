@@ -137,20 +137,23 @@ extension Invariants {
             }
     }
 
-    /// Protocols/supervision.md, "A bad node": the loads of a role that is down end together, if each of its groups has
-    /// failed three times on the same suspects. Each load that ends is judged by a call of its own.
+    /// Protocols/supervision.md, "A bad node": the loads of a role end together, if each has failed three times on the
+    /// same suspects. Each load that ends is judged by a call of its own.
     private func endsWithPeer(_ instance: Instance, _ peer: GroupName, _ state: ReplicatedState) -> Bool {
-        let isRoleDown = !state.current.contains { $0.role == instance.role && $0.hasLoaded }
-        guard peer.role == instance.role, !instance.hasLoaded, isRoleDown,
+        let allLoad = !state.current.contains { $0.role == instance.role && $0.hasLoaded }
+        guard peer.role == instance.role, !instance.hasLoaded, allLoad,
             let end = state.record(of: peer).ends.all.last
         else { return false }
         let suspects = state.suspicion(at: end.time).suspects
         return [instance.name, peer].allSatisfy { name in
             let launches = histories.filter { $0.key.group == name && $0.key.generation >= countsFrom[name] ?? .none }
             let nodes = launches.max { $0.key.generation < $1.key.generation }?.value.group?.nodes.sorted() ?? []
-            // The end of the peer is in the same entry of the log, so its reason may not be known yet.
-            let failed = launches.values.filter { $0.hasFailed || $0.endReason?.kind == .failure }
-            return failed.count { $0.group?.nodes.sorted() == nodes } >= 3 && nodes.contains(where: suspects.contains)
+            // The end of the peer is in the same entry of the log, so only the state may have its reason.
+            let failures = launches.count { launch, history in
+                let reason = state.instance(InstanceID(name, launch.generation))?.endReason ?? history.endReason
+                return reason?.kind == .failure && history.group?.nodes.sorted() == nodes
+            }
+            return failures >= 3 && nodes.contains(where: suspects.contains)
         }
     }
 

@@ -196,6 +196,9 @@ struct Invariants {
             maintenance.note(machine.state)
             noteService(machine.state)
             noteFulfilledOrders(machine.state)
+            for group in machine.state.groups where group.ends.failures == 0 {
+                countsFrom[group.name] = group.generation
+            }
             newestVersion = machine.version
             (agreedIn[term], highestAgreed, newestState) = (applied, applied, machine.state)
         }
@@ -388,9 +391,6 @@ struct Invariants {
                 }
             }
             checkEnds(of: record, state, hosts: hosts, at: now)
-            if record.ends.failures == 0, record.generation > countsFrom[record.name] ?? .none {
-                countsFrom[record.name] = record.generation
-            }
         }
     }
 
