@@ -10,6 +10,7 @@ import json
 import os
 import pathlib
 import platform
+import subprocess
 import sys
 import tarfile
 import threading
@@ -75,6 +76,16 @@ class OldCluster(NodesTest):
                  nodes=nodes and ",".join(node.name for node in nodes))
         for node in nodes or self.nodes:
             self.assertTrue(node.path(f"/proc/{node.agent()}/exe").read_bytes() == program.read_bytes(), node.name)
+
+    def old_archive(self):
+        version = subprocess.check_output([OLD, "--version"], text=True).split()[1]
+        name = f"glm-agent-{version}-linux-{platform.machine()}.tar.gz"
+        unit = ROOT / "Deploy/Packaging/glm-agent.service"
+        with tarfile.open(self.directory / name, "w:gz", compresslevel=0) as archive:
+            archive.add(OLD, "old/bin/glm-agent")
+            archive.add(unit, "old/lib/systemd/system/glm-agent.service")
+            archive.add(self.directory, "old/share", recursive=False)
+        return name
 
     def lead(self, node):
         if self.status()["leader"] != node.name:
@@ -159,6 +170,11 @@ class OldCluster(NodesTest):
         with self.subTest("the unchanged file"):
             self.assertEqual(self.agents(), agents)
 
+    def assert_way_back_is_refused(self, *says):
+        before = self.agents(), self.everywhere("cksum /usr/local/bin/glm-agent")
+        self.glm("upgrade", "-y", self.old_archive(), code=1, says=["Nothing was changed", *says])
+        self.assertEqual((self.agents(), self.everywhere("cksum /usr/local/bin/glm-agent")), before)
+
     def assert_crash_costs_one_load(self, group):
         before = self.loads()
         rank = next(found for found in self.status()["groups"] if found["name"] == group)["ranks"][1]
@@ -221,6 +237,18 @@ class Fallback(OldCluster):
             self.assert_apply_restarts_no_agent(NEW)
 
 
+class NewSettings(OldCluster):
+    def test_the_way_back_needs_a_file_without_them_and_restarts_no_engine(self):
+        limits = {"patience_limit": "1m", "load_wait_limit": "10m", "return_limit": "3h"}
+        with self.unnoticed():
+            self.upgrade(NEW)
+            self.apply(NEW, timing=TIMING | limits)
+            self.assert_way_back_is_refused(*limits)
+            self.apply(NEW, "--step-back")
+            self.glm("upgrade", "-y", self.old_archive(), says=["node-4: done"])
+            self.assert_apply_restarts_no_agent(OLD)
+
+
 class RandomWeights(OldCluster):
     """2.0.0 calls such a model ready. The new version needs a setting for that, which 2.0.0 refuses."""
 
@@ -244,20 +272,6 @@ class RandomWeights(OldCluster):
 
 
 class WayBack(OldCluster):
-    def old_archive(self):
-        name = f"glm-agent-2.0.0-linux-{platform.machine()}.tar.gz"
-        unit = ROOT / "Deploy/Packaging/glm-agent.service"
-        with tarfile.open(self.directory / name, "w:gz", compresslevel=0) as archive:
-            archive.add(OLD, "old/bin/glm-agent")
-            archive.add(unit, "old/lib/systemd/system/glm-agent.service")
-            archive.add(self.directory, "old/share", recursive=False)
-        return name
-
-    def assert_way_back_is_refused(self, *says):
-        before = self.agents(), self.everywhere("cksum /usr/local/bin/glm-agent")
-        self.glm("upgrade", "-y", self.old_archive(), code=1, says=["Nothing was changed", *says])
-        self.assertEqual((self.agents(), self.everywhere("cksum /usr/local/bin/glm-agent")), before)
-
     def events(self):
         return [json.loads(line)["sequence"] for line in self.nodes[0].sh("glm-agent events --json").splitlines()]
 
