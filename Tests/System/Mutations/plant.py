@@ -6,7 +6,7 @@ so that the copy is built once and a bug costs no more than its own run. The sou
 
     plant.py                every bug
     plant.py WORDS          the bugs whose names contain the words
-    plant.py --check        only whether every line is still where the table says
+    plant.py --check        only whether every bug can still be planted
 """
 
 import argparse
@@ -91,6 +91,21 @@ def check(bugs):
     return bad
 
 
+def planted_source(file, bugs):
+    text = (ROOT / "Sources" / file).read_text()
+    for bug in bugs:
+        if bug["file"] == file:
+            text = planted(text, bug)
+    return text
+
+
+def syntax_errors(bugs):
+    """A switch fits only around a whole expression or statement. Parsing shows that in a second, and a build late."""
+    text = "\n".join(planted_source(file, bugs) for file in sorted({bug["file"] for bug in bugs}))
+    done = subprocess.run(["swiftc", "-frontend", "-parse", "-"], input=text, capture_output=True, text=True)
+    return done.stderr if done.returncode else ""
+
+
 def is_simulated(bug):
     """Whether the simulator is to find it, and no test that was written for it."""
     return "test" not in bug
@@ -143,11 +158,7 @@ def build(bugs, chosen):
                 if not target.exists() or target.stat().st_mtime < source.stat().st_mtime:
                     shutil.copy2(source, target)
                 continue
-            text = source.read_text()
-            for bug in bugs:
-                if bug["file"] == str(path):
-                    text = planted(text, bug)
-            write(COPY / "Sources" / path, text)
+            write(COPY / "Sources" / path, planted_source(str(path), bugs))
     copied = COPY / "Sources"
     for old in copied.rglob("*"):
         path = old.relative_to(copied)
@@ -223,6 +234,8 @@ def main():
     bugs = read_bugs()
     if check(bugs):
         return 1
+    if errors := syntax_errors(bugs):
+        sys.exit(f"{errors}\nbugs.txt: `line` must be a whole expression, or `instead` must begin with `statement:`")
     if arguments.check:
         manifest(bugs)
         print(f"{len(bugs)} bugs can be planted")
