@@ -10,8 +10,8 @@ import Testing
 @testable import Simulation
 
 @Suite struct HungShardTests {
-    private func wedge(_ group: String, rank: NodeRank = .master, in cluster: inout Cluster) throws {
-        let process = try #require(cluster.processes(of: group).first { $0.shard.rank == rank })
+    private func wedge(_ group: String, in cluster: inout Cluster) throws {
+        let process = try #require(cluster.processes(of: group).first { $0.shard.rank == .master })
         cluster.simulation.wedge(cluster.index(process.node), process.shard)
     }
 
@@ -32,18 +32,23 @@ import Testing
         #expect(alreadyRead < ended, "\(cluster.story)")
     }
 
-    /// `ranks` has the rank that hangs in each generation.
-    @Test(arguments: [(Shape.twoPrefills, 7, [1, 1, 0]), (.twoPrefills, 6, [0, 0]), (.onePrefill, 4, [0, 0])])
-    func `a group that hangs again and again restarts alone`(shape: Shape, nodes: Int, ranks: [Int]) throws {
+    @Test(arguments: [(Shape.twoPrefills, 7), (.twoPrefills, 6), (.onePrefill, 4)])
+    func `a group that hangs again and again restarts alone`(shape: Shape, nodes: Int) throws {
         // This version has no limit of decode ranks.
         var cluster = try Cluster(shape, nodes: nodes) { $0.memfabric = "1.1.4" }
         cluster.settleAndRest()
         let prefill = cluster.processes(of: "prefill-0")
-        for rank in ranks {
-            try wedge("decode-0", rank: NodeRank(rank), in: &cluster)
+        for _ in 1...2 {
+            try wedge("decode-0", in: &cluster)
             cluster.settle(within: .seconds(120))
         }
-        #expect(try cluster.group("decode-0", by: 0).generation == UInt64(ranks.count + 1))
+        // A new leader ends the group before it has seen that the schedulers stand still. It knows only failed tests.
+        try wedge("decode-0", in: &cluster)
+        cluster.pass(.seconds(18))
+        let order = OperatorRequest.members(.lead(NodeID(cluster.name(cluster.follower))))
+        #expect(try cluster.ask(try #require(cluster.leader), order).isAccepted)
+        cluster.settle(within: .seconds(120))
+        #expect(try cluster.group("decode-0", by: 0).generation == 4)
         #expect(cluster.processes(of: "prefill-0") == prefill)
     }
 
