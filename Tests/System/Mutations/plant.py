@@ -100,7 +100,7 @@ def planted_source(file, bugs):
 
 
 def syntax_errors(bugs):
-    """A switch fits only around a whole expression or statement. Parsing shows that in a second, and a build late."""
+    """A switch fits only around a whole expression or statement. The parser checks that without a build."""
     text = "\n".join(planted_source(file, bugs) for file in sorted({bug["file"] for bug in bugs}))
     done = subprocess.run(["swiftc", "-frontend", "-parse", "-"], input=text, capture_output=True, text=True)
     return done.stderr if done.returncode else ""
