@@ -9,6 +9,8 @@ public final class OpenFile: Sendable {
         case read
         /// Creates the file if it does not exist. Every write goes to the end.
         case append
+        /// Like `append`, but the file must exist.
+        case appendToExisting
         /// Creates the file, or removes its previous content.
         case replace
     }
@@ -26,6 +28,7 @@ public final class OpenFile: Sendable {
             switch mode {
             case .read: O_RDONLY
             case .append: O_RDWR | O_CREAT | O_APPEND
+            case .appendToExisting: O_RDWR | O_APPEND
             case .replace: O_RDWR | O_CREAT | O_TRUNC
             }
         descriptor = try systemCall("open", path) { open(path, flags | O_CLOEXEC, permissions) }

@@ -10,6 +10,8 @@ extension DurableStore {
     /// The space that the log owns behind its end. No other program can take it.
     private static let reserveBytes = 8 << 20
     private static let reserveStepBytes = 128 << 10
+    /// `rm -r` can interrupt a restoration once for each file, and once for the directory.
+    private static let restorationAttempts = 10
 
     /// The suffix of a directory that was set aside. The time in seconds since 1970 follows it.
     public static let asideMark = ".set-aside-"
@@ -64,7 +66,7 @@ extension DurableStore {
         if stat(path, &old) == 0 { _ = truncate(path, old.st_size) }
         let bytes = WriteAheadLog.file(holding: state)
         try Files.replace(path, with: bytes, permissions: 0o600)
-        let log = try OpenFile(path, .append)
+        let log = try OpenFile(path, .appendToExisting)
         // The log takes what it gets. A disk may have less, and some file systems reserve nothing.
         for offset in stride(from: bytes.count, to: bytes.count + reserveBytes, by: reserveStepBytes) {
             guard csystem_reserve(log.descriptor, offset, reserveStepBytes) == 0 else { break }
@@ -78,7 +80,18 @@ extension DurableStore {
     }
 
     /// Writes the files of a used directory again, unless another directory has taken its place.
+    ///
+    /// The removal may still be in progress, so a failed attempt is repeated. That is safe: it writes new files.
     static func restore(
+        _ directory: String, _ identity: StateIdentity, _ held: DirectoryLock, _ state: DurableState
+    ) throws -> (log: OpenFile, lock: DirectoryLock) {
+        for _ in 1..<restorationAttempts {
+            if let files = try? restoreOnce(directory, identity, held, state) { return files }
+        }
+        return try restoreOnce(directory, identity, held, state)
+    }
+
+    private static func restoreOnce(
         _ directory: String, _ identity: StateIdentity, _ held: DirectoryLock, _ state: DurableState
     ) throws -> (log: OpenFile, lock: DirectoryLock) {
         let lock = held.isInPlace ? held : try DirectoryLock(directory: directory)

@@ -261,8 +261,8 @@ extension DurableStore {
                 let next = try work()
                 return isKept(next) ? .done(log: next, lock: lock) : .misplaced
             } catch {
-                // If the directory was removed, every write fails.
-                guard isKept(log) else { return .misplaced }
+                // A removal makes a write fail. It may have reached only the temporary file so far.
+                guard isKept(log), error.name != "ENOENT" else { return .misplaced }
                 throw error
             }
         }

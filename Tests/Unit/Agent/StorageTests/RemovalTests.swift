@@ -86,6 +86,38 @@ import Testing
         #expect(call > 3, "a restoration has more calls than that")
     }
 
+    /// `rm -r` removes one file after the other, and the store may write between two of them. `isRestoring`: the log
+    /// was removed before.
+    @Test(arguments: parts + ["/log.new", "/identity.new"], [false, true])
+    func `a write succeeds if files are removed at any of its calls`(part: String, isRestoring: Bool) throws {
+        let steps = writes(seed: 11, count: 40, snapshots: true)
+        let last = try #require(steps.firstIndex { $0.request.snapshot != nil })
+        for call in 1... {
+            let calls = Counter()
+            try withDirectory { parent in
+                let directory = "\(parent)/consensus"
+                do {
+                    let bench = try StoreBench(directory)
+                    _ = try bench.persist(steps[..<last].map(\.request))
+                    if isRestoring { try Files.remove("\(directory)/log") }
+                    DiskGate.setGuard(of: directory) { _ in
+                        if calls.next() == call {
+                            #expect(throws: Never.self) { try Files.removeTree(directory + part) }
+                        }
+                        return .passes
+                    }
+                    defer { DiskGate.setGuard(of: directory, nil) }
+                    let request = isRestoring ? PersistRequest(token: steps[last].request.token) : steps[last].request
+                    try #require(try bench.persist([request]).allSatisfy { $0.isSuccess }, "call \(call)")
+                    DiskGate.setGuard(of: directory, nil)
+                    #expect(try check(bench) == .intact, "call \(call)")
+                }
+                #expect(try StoreBench(directory).opened.state == steps[isRestoring ? last - 1 : last].after)
+            }
+            if calls.next() <= call { break }
+        }
+    }
+
     @Test func `a directory that was renamed is written again at its old path`() throws {
         try withDirectory { parent in
             let directory = "\(parent)/consensus"
