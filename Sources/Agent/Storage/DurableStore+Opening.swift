@@ -81,29 +81,27 @@ extension DurableStore {
 
     /// Writes the files of a used directory again, unless another directory has taken its place.
     ///
-    /// The removal may still be in progress, so a failed attempt is repeated. That is safe: it writes new files.
+    /// The removal may still be in progress. So an attempt is repeated if it misses a file, but after no other error.
     static func restore(
         _ directory: String, _ identity: StateIdentity, _ held: DirectoryLock, _ state: DurableState
     ) throws -> (log: OpenFile, lock: DirectoryLock) {
-        for _ in 1..<restorationAttempts {
-            if let files = try? restoreOnce(directory, identity, held, state) { return files }
-        }
-        return try restoreOnce(directory, identity, held, state)
-    }
-
-    private static func restoreOnce(
-        _ directory: String, _ identity: StateIdentity, _ held: DirectoryLock, _ state: DurableState
-    ) throws -> (log: OpenFile, lock: DirectoryLock) {
-        let lock = held.isInPlace ? held : try DirectoryLock(directory: directory)
         let path = "\(directory)/identity"
-        if Files.exists(path) {
-            guard try readIdentity(path) == identity else {
-                throw StorageError.replaced(directory: directory)
+        var lock = held
+        var attemptsLeft = restorationAttempts
+        while true {
+            attemptsLeft -= 1
+            do {
+                if !lock.isInPlace { lock = try DirectoryLock(directory: directory) }
+                if Files.exists(path), try readIdentity(path) != identity {
+                    throw StorageError.replaced(directory: directory)
+                }
+                let log = try writeLog("\(directory)/log", holding: state)
+                try write(identity, to: directory)
+                return (log, lock)
+            } catch let error as UVError {
+                guard attemptsLeft > 0, ["ENOENT", "ENOTDIR"].contains(error.name) else { throw error }
             }
         }
-        let log = try writeLog("\(directory)/log", holding: state)
-        try write(identity, to: directory)
-        return (log, lock)
     }
 
     /// The message about a directory that was made on another machine.

@@ -118,6 +118,21 @@ import Testing
         }
     }
 
+    /// The kernel reports a failed flush only once. A second attempt would hide the loss.
+    @Test func `a restoration is not repeated after a failed flush`() throws {
+        try withDirectory { parent in
+            let directory = "\(parent)/consensus"
+            let bench = try StoreBench(directory)
+            try Files.removeTree(directory)
+            let flushes = Counter()
+            DiskGate.setGuard(of: parent) {
+                $0 == .syncDirectory(parent) && flushes.next() == 1 ? .fails(EIO) : .passes
+            }
+            defer { DiskGate.setGuard(of: parent, nil) }
+            #expect(try check(bench) == .failed(.failed(UVError(errno: EIO, operation: "sync", subject: parent))))
+        }
+    }
+
     @Test func `a directory that was renamed is written again at its old path`() throws {
         try withDirectory { parent in
             let directory = "\(parent)/consensus"
