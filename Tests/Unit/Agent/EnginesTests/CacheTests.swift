@@ -68,20 +68,29 @@ extension EnginesTests {
 
         @Test(arguments: [true, false])
         func `cold weights are read only if they fit`(fits: Bool) throws {
+            let bytes = (65 << 20) + 1
+            var seen: [CachedWeights] = []
+            // A kernel may evict pages although memory is free, as DAMON does every few seconds.
+            for _ in 1...3 {
+                seen = try warmColdWeights(bytes: bytes, roomBytes: fits ? bytes : bytes - 1)
+                if !fits || seen.last?.cachedBytes == bytes { break }
+            }
+            #expect(seen.first?.totalBytes == bytes && seen.first?.cachedBytes == 0)
+            #expect(seen.last?.cachedBytes == (fits ? bytes : 0))
+        }
+
+        /// The reports of one pass over new files.
+        private func warmColdWeights(bytes: Int, roomBytes: Int) throws -> [CachedWeights] {
             // A file system in memory, as /tmp may be, does not cache the holes of a file.
             let directory = "/var/tmp/glm-weights-\(getpid())"
             try Files.makeDirectories(directory)
             defer { try? Files.removeTree(directory) }
-            let bytes = (65 << 20) + 1
             for name in ["model.safetensors", "model.onnx"] {
                 try OpenFile("\(directory)/\(name)", .replace).truncate(toBytes: bytes)
             }
             var seen: [CachedWeights] = []
-            try WarmingPass(directory).warm(roomBytes: fits ? bytes : bytes - 1) {
-                seen.append($0)
-            }
-            #expect(seen.first?.totalBytes == bytes && seen.first?.cachedBytes == 0)
-            #expect(seen.last?.cachedBytes == (fits ? bytes : 0))
+            try WarmingPass(directory).warm(roomBytes: roomBytes) { seen.append($0) }
+            return seen
         }
     }
 }
