@@ -73,9 +73,9 @@ extension EnginesTests {
             // A kernel may evict pages although memory is free, as DAMON does every few seconds.
             for _ in 1...3 {
                 seen = try warmColdWeights(bytes: bytes, roomBytes: fits ? bytes : bytes - 1)
+                #expect(seen.first?.totalBytes == bytes && seen.first?.cachedBytes == 0)
                 if !fits || seen.last?.cachedBytes == bytes { break }
             }
-            #expect(seen.first?.totalBytes == bytes && seen.first?.cachedBytes == 0)
             #expect(seen.last?.cachedBytes == (fits ? bytes : 0))
         }
 
