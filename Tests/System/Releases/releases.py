@@ -63,7 +63,7 @@ def record():
         told = answers(cluster)
         # The copy is what a power failure leaves.
         shutil.copytree(SITE, release / "site",
-                        ignore=shutil.ignore_patterns("*.sock", "*.log", "lock", "changed.yaml"))
+                        ignore=shutil.ignore_patterns("*.sock", "*.log", "lock", "reserve", "changed.yaml"))
     (release / "answers.json").write_text(json.dumps(told, indent=1) + "\n")
     vectors = [{key: vector[key] for key in ("name", "rule", "hex")}
                for file in sorted(ROOT.glob("Protocols/vectors/wire/*.json"))
