@@ -16,9 +16,8 @@ extension TransportTests {
         /// Starts the second agent after `a` and `b` are connected.
         private func scene(machine: UInt64, startedAt: Int64, silence: Duration = .zero) throws -> Scene {
             let loop = try Loop()
-            let three = try agents(3, on: loop)
-            let (a, b) = (three[0], three[1])
-            let duplicate = try Agent(b.node, at: Endpoint(host: b.endpoint.host, port: three[2].endpoint.port))
+            let pair = try agents(2, on: loop)
+            let (a, b) = (pair[0], pair[1])
             try a.start(loop, peers: [b])
             try b.start(loop, peers: [a]) {
                 $0.machine = 1
@@ -26,6 +25,8 @@ extension TransportTests {
             }
             try #require(loop.run(within: timeout) { a.isConnected(to: b) && b.isConnected(to: a) })
             _ = loop.run(within: silence) { false }
+            // The port is chosen only now, so it is none of those that `b` uses at the same address.
+            let duplicate = try agents(2, on: loop)[1]
             try duplicate.start(loop, peers: [a]) {
                 $0.machine = machine
                 $0.startedAt = WallTime(millisecondsSinceEpoch: startedAt)
