@@ -6,11 +6,14 @@ from typing import NamedTuple
 MIXED = "glm-5.1-w4a8-16p-in3k5-out1k5-50ms"
 # The most tokens of prompts in one forward pass of the tiny profile.
 PASS_TOKENS = 512
+# Without --enable-dp-lm-head, a pass needs an all-to-all operator that the CPU lacks.
+DP_ATTENTION = {"--enable-dp-attention": True, "--enable-dp-lm-head": True, "--load-balance-method": "round_robin"}
 
 
 class Layout(NamedTuple):
     roles: dict  # The number of groups of each role, and the nodes of one group.
     published: dict | None = None  # Settings of agent.yaml.
+    tiny: dict = {}  # Replaces these keys in each role of the tiny profile.
 
     @property
     def nodes(self):
@@ -29,6 +32,10 @@ LAYOUTS = {
     "two nodes": Layout({"prefill": (1, 1), "decode": (1, 1)}),
     "two prefills": Layout({"prefill": (2, 1), "decode": (1, 1)}),
     "two mixed": Layout({"mixed": (2, 1)}),
+    # The shape of the published mixed profiles. A pass has 32 tokens for each DP rank, so a long prompt has many.
+    "speculative": Layout({"mixed": (1, 2)}, tiny={
+        "arguments": DP_ATTENTION | {"--tp-size": 2, "--dp-size": 2, "--chunked-prefill-size": 64},
+        "environment": {"GLM_REHEARSAL_SPECULATIVE_ORDER": 1}}),
 }
 
 COMMON = {
@@ -66,9 +73,7 @@ def tiny_role(role, groups, nodes):
         arguments |= {"--tp-size": nodes, "--watchdog-timeout": 9000,
                       "--disaggregation-decode-retraction-backup": "cpu_tensor"}
         if nodes > 1:
-            # Without --enable-dp-lm-head, a pass needs an all-to-all operator that the CPU lacks.
-            arguments |= {"--dp-size": nodes, "--enable-dp-attention": True, "--enable-dp-lm-head": True,
-                          "--load-balance-method": "round_robin"}
+            arguments |= {"--dp-size": nodes} | DP_ATTENTION
     return found | {"arguments": arguments, "environment": TRANSFER}
 
 
@@ -81,7 +86,7 @@ def old_role(role):
 
 def tiny_profile(layout, is_old=False):
     """Each node has one device. The profile names no router, because `endpoint` adds two."""
-    roles = {role: tiny_role(role, *size) for role, size in layout.roles.items()}
+    roles = {role: tiny_role(role, *size) | layout.tiny for role, size in layout.roles.items()}
     common = COMMON
     if is_old:
         common, roles = COMMON | {"sglang": ">=0.5.15"}, {name: old_role(role) for name, role in roles.items()}

@@ -14,7 +14,7 @@ from .client import Question, ask, chat
 from .commands import LabError, parent, run, wait_for, write
 from .engines import ADMIN_KEY
 from .service import ADDRESS, PORT, START_SECONDS
-from .traffic import any_question, at_once, tokenizer_wave
+from .traffic import any_question, at_once, prompt_on_rank, tokenizer_wave
 
 # The agents, the routers, and the HTTP servers of the engines.
 UNBLOCKED_PORTS = f"{{ 7600, 7601, {PORT}, 8000, 8001 }}"
@@ -108,6 +108,11 @@ class Steps:
             return status and not any(values_at(status, path))
         wait_for(f"a status without {path}", is_clear, 10, details=lambda: values_at(self.service.status(), path))
 
+    def expect_above(self, path, number):
+        wait_for(f"{path} above {number}",
+                 lambda: any((value or 0) > float(number) for value in values_at(self.service.status(), path)), 10,
+                 details=lambda: values_at(self.service.status(), path))
+
     def expect_loads(self, count):
         if len(loads := self.service.loads()) != int(count):
             raise LabError(f"expected {count} loads, found {sorted(loads)}")
@@ -195,6 +200,18 @@ class Steps:
             return chat(self.service.url, any_question(int(words), int(tokens[index])), timeout=900).error
         if any(errors := at_once(stream, range(len(tokens)))):
             raise LabError(f"a stream has failed: {errors}")
+
+    def prompts(self, group, words, count):
+        """Sends so many prompts to DP rank 0, one after the other. The tests rotate, so some meet another rank."""
+        for _ in range(int(count)):
+            prompt_on_rank(self.service.group(group)["url"], 0, int(words), 24)
+
+    def slow_down(self, group, seconds):
+        """Each pass takes so much longer."""
+        status, text = ask(f"{self.service.group(group)['url']}/slow_down", {"forward_sleep_time": float(seconds)},
+                           headers={"Authorization": f"Bearer {ADMIN_KEY}"})
+        if status != 200:
+            raise LabError(f"{group} does not slow down: {text}")
 
     def wave(self, group, seconds):
         """The HTTP server of the group tokenizes for about so long."""

@@ -7,7 +7,7 @@ import json
 import time
 import urllib.parse
 
-from .client import Question
+from .client import Question, ask
 from .commands import LabError
 
 WAVE_TEXTS, SAMPLE_WORDS = 64, 131072
@@ -16,6 +16,15 @@ WAVE_TEXTS, SAMPLE_WORDS = 64, 131072
 def any_question(words, tokens):
     """Every whole answer is right."""
     return Question(" ".join(["w7"] * words), tokens)
+
+
+def prompt_on_rank(url, rank, words, tokens):
+    """Sends a prompt to one DP rank of a mixed engine, and waits for the answer."""
+    body = {"text": any_question(words, tokens).prompt, "routed_dp_rank": rank,
+            "sampling_params": {"max_new_tokens": tokens, "ignore_eos": True}}
+    status, text = ask(f"{url}/generate", body, timeout=400)
+    if status != 200:
+        raise LabError(f"a prompt of {words} words on DP rank {rank} got the status {status}: {text[:200]}")
 
 
 def at_once(function, items):

@@ -259,15 +259,18 @@ def golden_of(engine):
     return pathlib.Path(__file__).with_name("signs-0.5.txt" if engine.is_old else "signs.txt")
 
 
-def main(name):
-    engine = ENGINES[name]()
-    golden, recordings = golden_of(engine), [record_old, record_frozen_prefill] if engine.is_old else [record]
-    lines = [line for recording in recordings for line in signs_of(engine, recording)]
+def compare(name, lines, golden):
     if UPDATES and name != Rehearsal.name:
         golden.write_text("\n".join(lines) + "\n")
     wanted = golden.read_text().splitlines()
     if differences := list(difflib.unified_diff(wanted, lines, golden.name, name, n=8, lineterm="")):
         raise LabError("\n".join(["the signs differ", *differences]))
+
+
+def main(name):
+    engine = ENGINES[name]()
+    recordings = [record_old, record_frozen_prefill] if engine.is_old else [record]
+    compare(name, [line for recording in recordings for line in signs_of(engine, recording)], golden_of(engine))
 
 
 if __name__ == "__main__":

@@ -23,12 +23,14 @@ final class ChildProcesses {
     let detokenizer = Gate()
 
     /// The titles of the children that are stopped.
-    var stopped: Set<String> = [] {
-        didSet {
-            controller.isOpen = !stopped.contains(Self.controllerTitle)
-            schedulers.isOpen = stopped.isSubset(of: [Self.controllerTitle, Self.detokenizerTitle])
-            detokenizer.isOpen = !stopped.contains(Self.detokenizerTitle)
-        }
+    var stopped: Set<String> = [] { didSet { setGates() } }
+    /// Whether the schedulers wait although they are not stopped.
+    var isStalled = false { didSet { setGates() } }
+
+    private func setGates() {
+        controller.isOpen = !stopped.contains(Self.controllerTitle)
+        schedulers.isOpen = !isStalled && stopped.isSubset(of: [Self.controllerTitle, Self.detokenizerTitle])
+        detokenizer.isOpen = !stopped.contains(Self.detokenizerTitle)
     }
 
     static func titles(for arguments: EngineArguments) -> [String] {

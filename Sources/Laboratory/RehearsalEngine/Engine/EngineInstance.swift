@@ -168,6 +168,9 @@ public final class EngineInstance {
         case .wedge:
             isWedged = true
             log("told to wedge: alive, but no forward pass completes")
+        case .stall(let time):
+            children.isStalled = true
+            after(time) { $0.children.isStalled = false }
         case .hangRequests, .busy: surface?.holdRequests(isBusy: fault == .busy)
         case .fail(let error, let delay): after(delay) { $0.fail(with: error) }
         case .stalePartners: partners.refusesRestartedPartners = true
@@ -399,9 +402,9 @@ public final class EngineInstance {
         guard loadedRanks.count == arguments.nodeCount, let fabric, listen(orEnd: .code(1)) else {
             return
         }
-        let inference = Inference(loop, fabric, settings)
-        if talksNonsense { inference.otherWeights = "nonsense" }
         let load = LoadModel(loop, arguments, settings, fabric)
+        let inference = Inference(loop, fabric, settings, steps: load.steps)
+        if talksNonsense { inference.otherWeights = "nonsense" }
         let health = HealthCheck(loop, children, inference, load)
         let service = GenerationService(
             loop: loop, arguments: arguments, settings: settings, client: client,

@@ -41,6 +41,8 @@ struct EngineSettings: Sendable {
     let batchTime: Duration
     /// The time to compute one token of a prompt, and to send its cache.
     let prefillTime, transferTime: Duration
+    /// Whether the passes have the order of speculation, although the arguments ask for none.
+    let hasSpeculativeOrder: Bool
     /// The number of tokens that fit into the whole memory. The cache gets the share `--mem-fraction-static` of it.
     let memoryTokens: Double
     /// Whether the answer depends on the place of every device. That of a real engine depends only on its weights.
@@ -84,6 +86,7 @@ struct EngineSettings: Sendable {
         batchTime = try seconds("GLM_REHEARSAL_BATCH_SECONDS", 0)
         prefillTime = try seconds("GLM_REHEARSAL_PREFILL_SECONDS", 0)
         transferTime = try seconds("GLM_REHEARSAL_TRANSFER_SECONDS", 0)
+        hasSpeculativeOrder = environment["GLM_REHEARSAL_SPECULATIVE_ORDER"] != nil
         memoryTokens = try seconds("GLM_REHEARSAL_MEMORY_TOKENS", 1e9).inSeconds
         let answer = environment["GLM_REHEARSAL_ANSWER"] ?? "placement"
         guard ["placement", "weights"].contains(answer) else {

@@ -15,6 +15,8 @@ enum Fault: Hashable, Sendable {
     case hangInLoad
     /// The engine continues to run but computes nothing.
     case wedge
+    /// The engine computes nothing for this time, and then goes on. No process is stopped.
+    case stall(Duration)
     /// The engine passes its health checks, and never gives a request to its scheduler.
     case hangRequests
     /// The engine computes a request without an end. All other requests wait in its queue.
@@ -47,6 +49,8 @@ enum Fault: Hashable, Sendable {
             self = fault
         } else if name == "crash-after", let delay = Duration(seconds: value ?? "") {
             self = .crashAfter(delay)
+        } else if name == "stall", let time = Duration(seconds: value ?? "") {
+            self = .stall(time)
         } else if name == "fail", let error = ImitatedError(rawValue: String(error)),
             let delay = Duration(seconds: delay ?? "0")
         {

@@ -14,12 +14,15 @@ final class Inference {
     private let loop: Loop
     private let fabric: ForwardFabric
     private let settings: EngineSettings
+    /// Each token after the first one passes it.
+    private let steps: Gate
     private var runs: [Int: Run] = [:]
     private var lastRun = 0
     /// The weights that have replaced those of the start. They change every later token.
     var otherWeights: String?
 
-    init(_ loop: Loop, _ fabric: ForwardFabric, _ settings: EngineSettings) {
+    init(_ loop: Loop, _ fabric: ForwardFabric, _ settings: EngineSettings, steps: Gate) {
+        self.steps = steps
         self.loop = loop
         self.fabric = fabric
         self.settings = settings
@@ -43,7 +46,7 @@ final class Inference {
             let isToken = run.sequence.finishLayer(change.map { by in outputs.map { $0 &+ by } } ?? outputs)
             let tokenInterval = settings.tokenInterval + settings.batchTime * (runs.count - 1)
             if isToken, tokenInterval > .zero {
-                run.nextToken = loop.after(tokenInterval) { [weak self] in self?.advance(number) }
+                run.nextToken = loop.after(tokenInterval) { [weak self] in self?.steps.pass { self?.advance(number) } }
             } else {
                 loop.soon { [weak self] in self?.advance(number) }
             }

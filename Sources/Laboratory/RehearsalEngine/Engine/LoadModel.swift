@@ -1,5 +1,6 @@
 // A simple model of the time and the memory that requests need. Prefill computes one prompt at a time, in chunks. The
-// network carries one cache at a time. Each data parallel rank has its own cache and its own running batch.
+// network carries one cache at a time. Each data parallel rank has its own cache and its own running batch. In the
+// order of speculation, each rank of a mixed engine computes its own prompt, and no rank decodes meanwhile.
 
 import Base
 import EventLoop
@@ -29,6 +30,8 @@ private final class Resource {
         grant()
     }
 
+    func isGranted(to reply: GenerationReply) -> Bool { granted.contains { $0.reply === reply } }
+
     func release(_ reply: GenerationReply) {
         waiting.removeAll { $0.reply === reply }
         granted.removeAll { $0.reply === reply }
@@ -49,6 +52,8 @@ final class LoadModel {
     private let arguments: EngineArguments
     private let settings: EngineSettings
     private let fabric: ForwardFabric
+    /// The prompts that are being computed, and the one that has the present pass.
+    private let prompts: [Resource]
     private let dies = Resource(capacity: 1)
     private let network = Resource(capacity: 1)
     private let caches, batches: [Resource]
@@ -59,6 +64,9 @@ final class LoadModel {
     private var server: [String: Double] = [:]
     private var snapshot: (time: WallTime, ranks: [RankLoad])
     private var isInRound = false
+    private let hasSpeculativeOrder: Bool
+    /// Closed while no rank may decode.
+    let steps = Gate()
     var ranks: [RankLoad]
 
     init(_ loop: Loop, _ arguments: EngineArguments, _ settings: EngineSettings, _ fabric: ForwardFabric) {
@@ -71,6 +79,10 @@ final class LoadModel {
         caches = ranks.map { _ in Resource(capacity: max(1, settings.memoryTokens * (share ?? 1))) }
         batches = ranks.map { _ in Resource(capacity: Double(arguments.runningLimit)) }
         snapshot = (loop.wallTime, ranks)
+        let speculates = settings.hasSpeculativeOrder || arguments.flags.has("--speculative-algorithm")
+        hasSpeculativeOrder = speculates && arguments.role == .mixed && arguments.usesDataParallelAttention
+        let shared = Resource(capacity: 1)
+        prompts = ranks.map { [hasSpeculativeOrder] _ in hasSpeculativeOrder ? Resource(capacity: 1) : shared }
     }
 
     /// Requests that only wait for the other engine do not count.
@@ -108,6 +120,7 @@ final class LoadModel {
             if stage.usesCache { ranks[reply.rank].usedTokens += sign * reply.promptTokens }
         }
         reply.stage = stage
+        if hasSpeculativeOrder { steps.isOpen = ranks.allSatisfy { $0.count(.computing) == 0 } }
     }
 
     func reserveRoom(for reply: GenerationReply, then next: @escaping () -> Void) {
@@ -129,12 +142,12 @@ final class LoadModel {
 
     func compute(_ reply: GenerationReply, then next: @escaping () -> Void) {
         renewSnapshot()
-        wait(for: dies, reply, toBe: .computing) { [self] in
+        wait(for: prompts[reply.rank], reply, toBe: .computing) { [self] in
             let start = loop.now
             computeChunks(reply, tokens: reply.promptTokens) { [self] in
                 ranks[reply.rank].stageSeconds["prefill_forward", default: 0] += seconds(since: start)
                 move(reply, to: nil)
-                dies.release(reply)
+                prompts[reply.rank].release(reply)
                 next()
             }
         }
@@ -161,9 +174,11 @@ final class LoadModel {
 
     /// The scheduler is done with the request. Its answer may still wait for the detokenizer.
     func release(_ reply: GenerationReply) {
-        if reply.stage == .computing { passes.isOpen = true }
+        if dies.isGranted(to: reply) { passes.isOpen = true }
         move(reply, to: nil)
-        for resource in [dies, network, batches[reply.rank], caches[reply.rank]] { resource.release(reply) }
+        for resource in [dies, prompts[reply.rank], network, batches[reply.rank], caches[reply.rank]] {
+            resource.release(reply)
+        }
     }
 
     /// SGLang counts every end as a request. It counts a failed transfer also if the client has left meanwhile.
@@ -191,6 +206,15 @@ final class LoadModel {
     private func computeChunks(_ reply: GenerationReply, tokens: Int, then next: @escaping () -> Void) {
         guard tokens > 0 else { return next() }
         let chunk = min(tokens, arguments.chunkTokens)
+        dies.claim(1, for: reply) { [self] in
+            computePass(reply, tokens: chunk) { [self] in
+                dies.release(reply)
+                computeChunks(reply, tokens: tokens - chunk, then: next)
+            }
+        }
+    }
+
+    private func computePass(_ reply: GenerationReply, tokens chunk: Int, then next: @escaping () -> Void) {
         passes.isOpen = false
         delay(reply, by: settings.prefillTime * chunk) { [self] in
             fabric.synchronize { [weak self] in
@@ -201,7 +225,7 @@ final class LoadModel {
                 ranks[reply.rank].prefillTokens += chunk
                 ranks[reply.rank].prefillPasses += 1
                 ranks[reply.rank].prefillSeconds += (settings.prefillTime * chunk).inSeconds
-                computeChunks(reply, tokens: tokens - chunk, then: next)
+                next()
             }
         }
     }

@@ -8,6 +8,7 @@ import os
 import time
 
 from lab_faults import garble_if_asked
+from lab_speculation import take_speculative_order
 from lab_stalls import stall_if_asked
 from sglang.srt.layers.attention.torch_native_backend import TorchNativeAttnBackend
 from sglang.srt.managers.scheduler_components.idle_sleeper import IdleSleeper
@@ -48,6 +49,9 @@ def with_time_of_a_large_model(forward):
 
 
 GlmMoeDsaForCausalLM.forward = with_time_of_a_large_model(GlmMoeDsaForCausalLM.forward)
+
+if "GLM_REHEARSAL_SPECULATIVE_ORDER" in os.environ:
+    take_speculative_order()
 
 if "GLM_LAB_SAVES_CPU" in os.environ:
     # A scheduler whose requests only wait would use a whole core.
