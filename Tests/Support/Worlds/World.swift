@@ -165,8 +165,11 @@ struct World {
     private mutating func stepClock() { clockError = .seconds((history.count % 3 - 1) * 8 * 3600) }
 
     mutating func elect() {
-        // No rule reads these rows, so it is enough to write them now.
-        if now > leaderReturns { state.recordWaits(leader.stopwatch.lasting(at: instant), stamp) }
+        // No rule reads these rows, so it is enough to write them now. A wait may have ended and begun again since.
+        if now > leaderReturns {
+            state.recordWaits([:], stamp)
+            state.recordWaits(leader.stopwatch.lasting(at: instant), stamp)
+        }
         state.setClock(stamp)
         stepClock()
         leader = Leader(since: now, state.stopwatch(at: instant, stamp.time), leader.tester.successor(at: now))
