@@ -93,6 +93,15 @@ groups:
           summary: Group {{ $labels.group }} of cluster {{ $labels.cluster }} has failed {{ $value }} times in a row.
           description: Run `glm-agent why {{ $labels.group }}`. If it names a faulty node, drain that node.
 
+      - alert: GlmGroupKeepsStalling
+        expr: max by (cluster, group) (glm_agent_group_stalling and on (instance) glm_agent_quorum == 1) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: Group {{ $labels.group }} of cluster {{ $labels.cluster }} keeps stalling and recovering.
+          description: >-
+            The agent does not end it. If very long prompts do not explain it, run
+            `glm-agent restart {{ $labels.group }}`.
+
       - alert: GlmSpareUseless
         expr: >-
           max by (cluster, member) (glm_agent_member_impaired{cordoned="false"} and on (instance) glm_agent_quorum == 1)

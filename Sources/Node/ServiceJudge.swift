@@ -47,7 +47,8 @@ struct ServiceJudge: NodePart {
         guard answers == .yes else { return Service(.notServing, because: cause(of: .notServing)) }
         guard missing.isEmpty else { return Service(.reduced, because: cause(of: .reduced)) }
         guard state.partlyFailing.isEmpty, state.failedPercent == nil else {
-            return Service(.reduced, because: .failure)
+            let isGuess = state.failedPercent == nil && state.partlyFailing.allSatisfy(isOnlyLate)
+            return Service(.reduced, because: isGuess ? nil : .failure)
         }
         // The plan of a fallback stays for a moment after the next revision has come.
         let isEnding = state.plan?.revision != state.revision && state.service.current?.cause == .fallback
@@ -73,7 +74,7 @@ struct ServiceJudge: NodePart {
 
     // MARK: - Why, and since when
 
-    private func cause(of level: Service.Level) -> Service.Cause {
+    private func cause(of level: Service.Level) -> Service.Cause? {
         guard state.isWanted else { return .stopped }
         let recorded = state.service.current ?? Service(.notServing, because: .firstStart)
         if level == .notServing, recorded == Service(level, because: .firstStart) {
@@ -84,7 +85,8 @@ struct ServiceJudge: NodePart {
         if state.isPlannedReturn, recorded.cause == .fallback { return .change }
         if state.maintenance?.fallback != nil { return .change }
         // A group that loads without a cause of its own continues what is recorded, such as the loss of another one.
-        if !level.isWorse(than: recorded.level), let cause = recorded.cause { return cause }
+        if !level.isWorse(than: recorded.level) { return recorded.cause }
+        if missing.joined().contains(where: isOnlyLate) { return nil }
         // Only an order makes it planned: a group has not ended since the revision that an operator has made.
         guard case .order = state.revisions.last?.author, missing.joined().contains(where: { restarts(of: $0).isEmpty })
         else { return .failure }
@@ -96,6 +98,7 @@ struct ServiceJudge: NodePart {
         if record.isStoppedByOperator { return .stopped }
         if let current = state.current(of: group), current.takesTraffic || current.isEjected {
             guard absences(in: current).isEmpty else { return .nodeLost }
+            if isOnlyLate(group) { return nil }
             // After an outage, a router needs a moment to find its engines again.
             return group.role == .router && state.service.current?.level == .notServing ? nil : .failure
         }
@@ -104,7 +107,8 @@ struct ServiceJudge: NodePart {
         }
         if state.borrower(from: group) != nil { return .change }
         if let old = state.servingPredecessor(of: group) {
-            return absences(in: old).isEmpty ? .failure : .nodeLost
+            guard absences(in: old).isEmpty else { return .nodeLost }
+            return isOnlyLate(group) ? nil : .failure
         }
         var last = restarts(of: group).first
         switch last?.reason {
@@ -126,6 +130,13 @@ struct ServiceJudge: NodePart {
             return last.reason == .stopped ? .stopped : .change
         }
         return state.plan?.unplaced(group) == nil ? nil : .noNodes
+    }
+
+    /// Whether only a guess speaks against the instance that should serve.
+    private func isOnlyLate(_ group: GroupName) -> Bool {
+        guard let instance = state.servingPredecessor(of: group) ?? state.current(of: group) else { return false }
+        if let finding = state.badTime(of: instance.id).finding { return finding.isGuess }
+        return if case .ejected(let finding) = instance.stage { finding.isGuess } else { false }
     }
 
     /// When the failure happened that has led to this level. Nil if it is not known.

@@ -57,7 +57,8 @@ struct Metrics {
         let causes = Service.Cause.allCases.map {
             ([("cause", $0.rawValue), ("planned", "\($0.isPlanned)")], $0)
         }
-        table(causes, "reduced", "Whether less serves than is wanted, by cause.") { cause in
+        let withUnknown = causes.map { ($0, Optional($1)) } + [([("cause", "unknown"), ("planned", "false")], nil)]
+        table(withUnknown, "reduced", "Whether less serves than is wanted, by cause.") { cause in
             service.level.map { $0 == .reduced && service.cause == cause ? 1 : 0 }
         }
         table(causes, "downtime_seconds", "The time without service in 30 days.") { cause in
@@ -134,6 +135,7 @@ struct Metrics {
         add("needs_operator", "gauge", "Whether only an operator can make it serve again.") {
             one($0.availability.needsOperator || $0.state == .failed ? 1 : 0)
         }
+        add("stalling", "gauge", "Whether it keeps stalling and recovering.") { one($0.stalls == nil ? 0 : 1) }
         add("generation", "gauge", "The newest launch.") { one(Double($0.generation)) }
         add("restarts_total", "counter", "Launches that were restarts.") {
             one(Double($0.restarts))

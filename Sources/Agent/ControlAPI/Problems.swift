@@ -69,6 +69,7 @@ public struct ProblemsAnswer: Codable, Sendable {
             all.append(problem)
         }
         all += status.groups.filter { $0.tests != .pending || status.unverified != nil }.compactMap(Problem.ofTests)
+        all += status.groups.compactMap(Problem.ofStalls)
         all += Problem.ofAgents(status.members, told: status.briefing?.nodes ?? [])
         all += status.members.compactMap(Problem.ofTaints)
         all += Problem.ofDies(status.members.filter { Problem.ofTaints($0) == nil })
@@ -202,6 +203,14 @@ extension Problem {
                 "\(why).", "The agent restarts nothing for that.",
                 "What to do: \(TestReport.remedy).",
             ])
+    }
+
+    fileprivate static func ofStalls(_ group: ClusterStatus.Group) -> Problem? {
+        group.stalls.map {
+            Problem(
+                severity: .warning, group: group.name, title: "\(group.name) keeps stalling",
+                sentences: [TestReport.text(stalls: $0, of: group.name) + "."], isDetail: false)
+        }
     }
 
     /// Agents in the same state share one problem, so that the loss of a rack does not hide all other problems.

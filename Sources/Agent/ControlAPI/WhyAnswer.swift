@@ -18,6 +18,9 @@ extension WhyAnswer {
             lastRestart: group.lastRestart,
             ranks: ranks.map { Rank(rank: $0.rank, node: $0.node, state: $0.state, why: $0.why) })
         nextStep = group.nextStep
+        if let stalls = group.stalls {
+            nextStep = TestReport.text(stalls: stalls, of: group.name) + "." + (group.nextStep.map { " " + $0 } ?? "")
+        }
     }
 
     private static func waits(_ group: ClusterStatus.Group, isAllStopped: Bool) -> String? {

@@ -199,7 +199,7 @@ private struct TestRequest: Encodable {
 
     init(_ call: CanaryCall, prefix: String, bootstrap: Endpoint?) {
         let question = TestQuestion.all[call.question]
-        let words = call.isLong == true ? TestQuestion.longPrompt : call.repetitions.map(question.prompt)
+        let words = call.isLong == true ? question.longPrompt : call.repetitions.map(question.prompt)
         extraKey = call.isLong == true ? String(UInt64.random(in: 0 ... .max), radix: 16) : nil
         text = words.map { prefix + $0 } ?? question.prompt()
         (bootstrapHost, bootstrapPort) = (bootstrap?.host, bootstrap?.port)

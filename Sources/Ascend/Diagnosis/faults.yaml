@@ -2588,7 +2588,8 @@ not-serving:
     results
   remedy: >-
     nothing, if the restart has helped. Otherwise read the logs of the named groups (`glm-agent logs`), and stacks.txt
-    beside them. Check the fabric (`glm-agent doctor`), and for wrong text the weights
+    beside them. Check the fabric (`glm-agent doctor`), and for wrong text the weights. If you had paused the engine,
+    run `glm-agent pause` first next time
   source: glm-agent; sg#6624, sg#19900
 
 scheduler-lost:

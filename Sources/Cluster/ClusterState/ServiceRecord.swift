@@ -40,7 +40,7 @@ public struct Service: Hashable, Sendable {
     }
 
     public let level: Level
-    /// Nil if the level is `full`.
+    /// Nil if the level is `full`, or if only a guess speaks against the missing groups. No downtime is booked then.
     public let cause: Cause?
 
     public init(_ level: Level, because cause: Cause? = nil) {
@@ -89,6 +89,8 @@ public struct ServiceRecord: Hashable, Sendable {
     var downtimes: [Downtime] = []
     /// The requests that have failed or were aborted, since the first start of the cluster.
     public internal(set) var failedRequests: UInt64 = 0
+
+    public var isUnplannedOutage: Bool { current?.level == .notServing && current?.cause?.isPlanned != true }
 
     /// The time without service in the last ``days``, including an outage that still lasts.
     public func downtime(by cause: Service.Cause, at now: WallTime) -> Duration {
@@ -145,7 +147,9 @@ extension ReplicatedState {
         guard new != service.current else { return }
         // The last record lies in the future if the wall clock was set back.
         let previous = service.causeSince ?? since
-        let time = previous > stamp.wall ? since : max(since, previous)
+        // A stall that proves to be a failure is booked from its start.
+        let endsGuess = service.current == Service(new.level) && new.cause?.isPlanned == false
+        let time = previous > stamp.wall ? since : endsGuess ? previous : max(since, previous)
         // The first start has taken nothing from a client, so it is no event.
         let old = service.current?.level ?? .notServing
         let lasted = RestartRecord.time(from: service.since, to: time)

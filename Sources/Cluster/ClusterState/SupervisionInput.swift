@@ -22,9 +22,7 @@ extension ReplicatedState {
         // The end of a store ends the engines that use it.
         let costliest = instance.role == .store ? Role.decode.group(0) : instance.name
         view.load = instance.role == .router ? nil : expectedLoad(of: costliest)
-        if let current = service.current, current.level == .notServing, let cause = current.cause {
-            view.isAwaited = !cause.isPlanned
-        }
+        view.isAwaited = service.isUnplannedOutage
         return view
     }
 

@@ -262,6 +262,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var unverified: String?
         /// Why its test waits although nothing has failed.
         public var delay: TestReport.Delay?
+        /// How many stalls have recently ended by themselves. Nil if they are few.
+        public var stalls: Int?
         /// Whether it was failing before the last change, so that the change does not wait for it.
         public var failedBeforeChange: Bool?
         /// What the leader does if the wait of the group lasts.
@@ -271,7 +273,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
             case name, role, generation, state, why, availability
             case master = "dist_init_master"
             case url, bootstrapPort, restarts, lastFailure, gate, repairs, lastRestart, ranks
-            case tests, unverified, delay, failedBeforeChange, nextStep
+            case tests, unverified, delay, stalls, failedBeforeChange, nextStep
         }
     }
 

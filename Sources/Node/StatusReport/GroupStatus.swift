@@ -71,7 +71,7 @@ extension StatusReport {
             ranks: shown.map { rankStatus(of: $0, record, condition) } ?? [],
             tests: tests?.result,
             unverified: answers == .yes && latest?.isPending == false && !waitsBehindUsers(tests)
-                ? tests?.doubt(about: name.name) : nil, delay: tests?.delay,
+                ? tests?.doubt(about: name.name) : nil, delay: tests?.delay, stalls: summary(of: record)?.tests?.stalls,
             failedBeforeChange: record.failedBeforeChange,
             nextStep: nextStep(of: record))
     }
@@ -94,6 +94,8 @@ extension StatusReport {
         switch summary(of: record)?.reason {
         case .waits(let wait, _), .heldBack(let wait):
             return state.limits(of: record.name).deadline(of: wait).text
+        case .failsTests(let finding, _) where finding.isGuess:
+            return finding.nextStep(until: summary(of: record)?.until)
         case .failsTests: return state.badTime(of: record.id).text
         default: return nil
         }

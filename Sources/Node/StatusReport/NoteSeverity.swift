@@ -45,7 +45,7 @@ extension StatusNote {
         case .connection(.distrust): .warning
         case .mixedMemFabric, .blockedRouter, .connection, .otherKey: .error
         case .undone, .fallback, .paused, .ignoredPause, .transferMismatch, .differingFiles, .unasked,
-            .onProbation, .otherSettings, .mixedVersions,
+            .onProbation, .otherSettings, .mixedVersions, .stalls, .droppedQuestion,
             .cannotHoldAddress, .unreachedRouter, .clock:
             .warning
         case .gate(_, .risk, _): .warning

@@ -131,7 +131,7 @@ extension StatusReport {
                 return .at(max(wall, since + state.limits(of: record.name).patience))
             }
             let bad = state.badTime(of: current.id)
-            if case .failsTests = summary?.reason, summary?.until == nil, bad.time > .zero {
+            if case .failsTests(let finding, _) = summary?.reason, !finding.isGuess, bad.time > .zero {
                 return .at(wall + max(bad.limit - bad.time, .zero))
             }
             let launch = summary?.until ?? (current.hasLoaded ? nil : current.launchedAt)

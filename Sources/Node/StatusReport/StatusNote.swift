@@ -22,6 +22,8 @@ enum StatusNote: Hashable {
     /// A pause is agreed, and an agent of 2.0.0 leads.
     case ignoredPause
 
+    case stalls(of: GroupName, count: Int)
+    case droppedQuestion([GroupName])
     case transferMismatch(TransferMismatch)
     /// Only the first groups have a MemFabric that shares a store.
     case mixedMemFabric(sharing: [GroupName], others: [GroupName])
@@ -61,8 +63,8 @@ extension StatusReport {
             consensus.onProbation.isEmpty ? nil : .onProbation(consensus.onProbation),
         ]
 
-        return single.compactMap { $0 } + missedChanges(of: view.contacts.names) + transferNotes + nodeNotes
-            + gateNotes
+        return single.compactMap { $0 } + missedChanges(of: view.contacts.names) + testNotes + transferNotes
+            + nodeNotes + gateNotes
             + routerNotes + addressNotes + clockNotes + connectionProblems.map { .connection($0) }
     }
 
@@ -71,6 +73,12 @@ extension StatusReport {
         let lacking = present.filter { report(of: $0)?.agent?.lacksKey == true }
         let settings = present.grouped { report(of: $0)?.agent?.otherSettings ?? [] }.filter { !$0.0.isEmpty }
         return (lacking.isEmpty ? [] : [.otherKey(lacking)]) + settings.map { .otherSettings($0, on: $1) }
+    }
+
+    private var testNotes: [StatusNote] {
+        let wavering = leaderView.groups.filter { $0.tests?.dropsQuestion == true }.map(\.group).uniqued
+        return leaderView.groups.compactMap { group in group.tests?.stalls.map { .stalls(of: group.group, count: $0) } }
+            + (wavering.isEmpty ? [] : [.droppedQuestion(wavering)])
     }
 
     private var trial: StatusNote? {

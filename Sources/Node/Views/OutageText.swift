@@ -57,7 +57,10 @@ struct OutageText {
         case .blocked(let group, let finding):
             return "\(group) cannot start\(place(finding.node?.name)): \(short(finding.text))\(others(group))"
         case .failsTests(let group, let finding, let hasEnded):
-            return "\(group) \(hasEnded ? "was ended, because it gave" : "gives") \(symptom(finding))\(others(group))"
+            let verb =
+                hasEnded
+                ? "was ended, because it gave" : finding.isStall ? "may hang, or only be late: it gives" : "gives"
+            return "\(group) \(verb) \(symptom(finding))\(others(group))"
         case .failed(let group, let failure):
             let found = failure.diagnosis.map { "\(place($0.node.name)): \($0.title)" } ?? ": \(short(failure.why))"
             return "\(group) has failed\(found)\(others(group))"
@@ -73,7 +76,7 @@ struct OutageText {
     }
 
     private func symptom(_ finding: CanaryFinding) -> String {
-        let isOfLength = finding.isLong == true && finding.isRankStalled != true
+        let isOfLength = finding.isLong == true && finding.isPartial == true && finding.isRankStalled != true
         let requests = isOfLength ? "long prompts" : finding.isPartial == true ? "some requests" : "requests"
         return switch finding.symptom {
         case .timeout: "no answer to \(requests)"
@@ -138,7 +141,9 @@ struct OutageText {
             return "What to do: \(finding.remedy.isEmpty ? "run `glm-agent doctor`" : finding.remedy)."
         }
         switch outage.repair {
-        case .paused: return Self.resume
+        case .paused:
+            guard case .failsTests(_, let finding, false) = outage.cause, finding.isStall else { return Self.resume }
+            return "If you have paused the engine, let it continue first. \(Self.resume)"
         case .givenUp(let group):
             return "Remove the cause that `glm-agent why \(group)` shows. Then run `glm-agent restart \(group)`."
         case .waitsForOperator: return "Remove the cause that `glm-agent why -v` shows."
@@ -154,6 +159,8 @@ struct OutageText {
         case (.operator, _) where status.pause != nil: return Self.resume
         case (.operator, _): return status.fallback.map { $0.returnText + "." } ?? "Read `glm-agent why -v`."
         case (_, .lost(let nodes, _)): return later("check \(list(nodes))")
+        case (_, .failsTests(_, let finding, false)) where finding.isStall:
+            return "\(CanaryFinding.pauseAdvice) Otherwise you need to do nothing now."
         case (_, .failed(let group, _)), (_, .failsTests(let group, _, _)), (_, .hindered(let group, _)):
             return later("read `glm-agent why \(group)`")
         default: return Self.nothing

@@ -30,6 +30,7 @@ extension ServiceStatus {
         let (unplanned, planned) = (downtimes(planned: false), downtimes(planned: true))
         history = [
             "\(unplanned.isEmpty ? "none unplanned" : unplanned) in \(ServiceRecord.days) days",
+            groups.contains { $0.stalls != nil } ? "stalls are not counted" : nil,
             planned.isEmpty ? nil : "planned: \(planned)",
             failedRequests.map { "failed or aborted requests: \($0)" },
         ].compactMap { $0 }.joined(separator: "; ")

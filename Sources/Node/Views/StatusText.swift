@@ -108,6 +108,8 @@ extension StatusNote {
         case .paused(let pause): pause.text
         case .ignoredPause:
             "the pause has no effect, because the leader has version 2.0.0: run `glm-agent upgrade` for all nodes"
+        case .stalls(let group, let count): TestReport.text(stalls: count, of: group.name)
+        case .droppedQuestion(let groups): TestReport.text(droppedQuestionOf: groups.map(\.name))
         case .transferMismatch(let mismatch): "\(mismatch.evidence): \(mismatch.remedy)"
         case .mixedMemFabric(let sharing, let others):
             "the MemFabric of \(sharing.map(\.name).joined(separator: ", ")) shares a transfer store, and that of "

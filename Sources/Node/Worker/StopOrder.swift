@@ -74,8 +74,7 @@ struct StopRules: NodePart {
     private var isServiceDown: Bool { state.service.current?.level == .notServing }
 
     private func prolongsOutage(_ instance: Instance) -> Bool {
-        let isUnplanned = isServiceDown && state.service.current?.cause?.isPlanned == false
-        return isUnplanned && state.delaysService(instance)
+        state.service.isUnplannedOutage && state.delaysService(instance)
     }
 
     private func isLost(_ node: NodeID) -> Bool {

@@ -125,6 +125,10 @@ struct UnevenBounds {
     private var isOneRank: Bool { if case .rank = fault.part { true } else { false } }
     private var isShortHang: Bool { fault.symptom == .hang && fault.course == .returns && fault.badSeconds <= 20 }
 
+    /// Only facts add up. A hang that keeps ending by itself is told, and must cost no load. A link that is down is a
+    /// silent node, and so a fact.
+    var isOnlyLate: Bool { if case .link = fault.part { false } else { fault.symptom == .hang } }
+
     /// A new leader lacks the open tests of the last one. So it may miss one return of a fault.
     var secondsPerElection: Int { fault.course == .returns ? 20 : 0 }
 

@@ -25,8 +25,13 @@ struct Traffic {
         .Symptom?
     {
         guard route.allSatisfy(world.answers) else { return .hang }
-        guard isFaultActive, isLong || !fault.needsLongPrompt else { return nil }
+        guard isFaultActive, !fault.isHealthy, isLong || !fault.needsLongPrompt else { return nil }
         return fault.hits(route, rank: rank, in: world) ? fault.symptom : nil
+    }
+
+    /// The healthy traffic that one of these instances has now.
+    private func load(on route: [InstanceID], in world: World) -> UnevenFault.Symptom? {
+        isFaultActive && fault.isHealthy && fault.hits(route, rank: 0, in: world) ? fault.symptom : nil
     }
 
     /// Each way through a router. A router leaves out the workers that it cannot reach.
@@ -66,6 +71,9 @@ struct Traffic {
             history.last?[id] ?? EngineSigns(Array(repeating: idle, count: isPrefill ? 1 : Self.ranks), output: 0)
         let hung = (0..<Self.ranks).filter { symptom(on: [id], rank: $0, in: world) == .hang }
         guard hung.count < Self.ranks else { return signs }
+        let load = load(on: [id], in: world)
+        if load == .longPrompt { return signsInLongPrompt(after: signs, in: world) }
+        if load == .slowSteps { return signsInSlowSteps(after: signs, in: world) }
         signs.output? += servedRanks.count
         for number in signs.ranks.indices {
             var rank = signs.ranks[number]
@@ -75,12 +83,36 @@ struct Traffic {
             rank.running = works && !isPrefill ? 1 : 0
             rank.queued = hung.contains(number) ? 3 : 0
             rank.held = rank.queued
+            rank.usedTokens = 0
             let seconds = (rank.prefill?.steps ?? 0) + (works ? 1 : 0)
             rank.prefill = .init(steps: seconds, units: seconds * 4000, microseconds: seconds * 300_000)
             if !isPrefill {
                 rank.decode = .init(steps: seconds * 20, units: seconds * 20, microseconds: seconds * 1_000_000)
             }
             signs.ranks[number] = rank
+        }
+        return signs
+    }
+
+    /// As in Tests/System/RealEngine/signs-mixed.txt: all snapshots are fresh, and only rank 0 works.
+    private func signsInLongPrompt(after old: EngineSigns, in world: World) -> EngineSigns {
+        var signs = old
+        for number in signs.ranks.indices {
+            signs.ranks[number].timestamp = Int(world.now.inSeconds) * 1000
+            signs.ranks[number].running = number == 0 ? 0 : 1
+        }
+        let passes = (signs.ranks[0].prefill?.steps ?? 0) + 1
+        signs.ranks[0].prefill = .init(steps: passes, units: passes * 4000, microseconds: passes * 300_000)
+        signs.ranks[0].usedTokens += 4000
+        return signs
+    }
+
+    private func signsInSlowSteps(after old: EngineSigns, in world: World) -> EngineSigns {
+        var signs = old
+        let second = Int(world.now.inSeconds)
+        if second.isMultiple(of: 3) { signs.output? += 1 }
+        for number in signs.ranks.indices where second.isMultiple(of: 45) {
+            signs.ranks[number].timestamp = second * 1000
         }
         return signs
     }
@@ -106,7 +138,9 @@ struct Traffic {
             route = first
         }
         let rank = call.rank ?? 0
-        let symptom = symptom(on: route, rank: rank, isLong: call.isLong == true, in: world)
+        var symptom = symptom(on: route, rank: rank, isLong: call.isLong == true, in: world)
+        if let load = load(on: route, in: world), load != .oneQuestion || call.question == 2 { symptom = load }
+        let isLate = [.hang, .longPrompt, .slowSteps].contains(symptom)
         for shard in call.route.engines {
             func signs(_ all: [InstanceID: EngineSigns]?) -> EngineSigns? {
                 guard var signs = all?[shard.id], symptom == .hang else { return all?[shard.id] }
@@ -116,16 +150,16 @@ struct Traffic {
             }
             answer[shard].signs = signs(history.last)
             if call.readsOnly == true { continue }
-            if symptom == .hang { answer[shard].earlier = signs(history.dropLast(2).last) }
+            if isLate { answer[shard].earlier = signs(history.dropLast(2).last) }
             let words = TestQuestion.all[call.question].knownAnswer
             let firstWord = fault.hits([route[0]], rank: rank, in: world) ? "no" : words[0]
             switch symptom {
             case nil: answer[shard].reply = .answered(words.joined(separator: " "))
-            case .wrongText: answer[shard].reply = .answered("\(firstWord) such words")
+            case .wrongText, .oneQuestion: answer[shard].reply = .answered("\(firstWord) such words")
             case .errors:
                 answer[shard].reply = fault.hits([shard.id], rank: rank, in: world) ? .failed("HTTP 500") : nil
                 answer[shard].isOwnError = answer[shard].reply != nil
-            case .hang: break
+            case .hang, .longPrompt, .slowSteps: break
             }
         }
         if symptom == .errors, answer.generator.reply == nil, call.readsOnly != true {

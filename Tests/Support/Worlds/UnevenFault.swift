@@ -14,7 +14,15 @@ struct UnevenFault {
         case group(InstanceID), rank(InstanceID, Int), router(InstanceID)
     }
 
-    enum Symptom: CaseIterable { case hang, errors, wrongText }
+    enum Symptom {
+        case hang, errors, wrongText
+        /// These are healthy. A long prompt of one DP rank holds back all ranks of a mixed engine. Steps of 3 s are
+        /// missing in the counters, and renew the snapshots only every 45 s. The text for one question is wrong.
+        case longPrompt, slowSteps, oneQuestion
+
+        static let faults: [Symptom] = [.hang, .errors, .wrongText]
+    }
+
     enum Course: CaseIterable { case passes, glitches, stays, returns }
 
     let part: Part
@@ -52,7 +60,7 @@ struct UnevenFault {
             symptom = part == .link(node) ? .hang : generator.pick([.hang, .errors])
             needsLongPrompt = false
         case .node, .group, .rank:
-            symptom = generator.pick(Symptom.allCases)
+            symptom = generator.pick(Symptom.faults)
             needsLongPrompt = symptom != .hang && generator.chance(0.3)
         }
         course = generator.pick(Course.allCases + [.returns])
@@ -70,6 +78,19 @@ struct UnevenFault {
         // Wrong text of a full engine has no bound of seconds. A scenario of `outage` measures its delay.
         areEnginesFull = generator.chance(0.4) && symptom != .wrongText
     }
+
+    /// Traffic that is hard for the tests, and no fault.
+    init(healthyIn world: World, using generator: inout SeededGenerator) {
+        let hit = generator.pick(world.state.current.filter { [.mixed, .decode].contains($0.role) })
+        (part, role, needsLongPrompt, course) = (.group(hit.id), hit.role, false, .returns)
+        symptom = generator.pick([.slowSteps, .oneQuestion] + (role == .mixed ? [.longPrompt, .longPrompt] : []))
+        (badSeconds, goodSeconds) = generator.pick([(40, 10), (60, 3), (400, 10)])
+        noisyRole = generator.chance(0.4) ? role : nil
+        termSeconds = generator.pick([nil, nil, 47, 130])
+        areEnginesFull = false
+    }
+
+    var isHealthy: Bool { !Symptom.faults.contains(symptom) }
 
     /// Whether a request through these instances meets the fault. `rank` is the DP rank of the last engine.
     func hits(_ route: [InstanceID], rank: Int, in world: World) -> Bool {

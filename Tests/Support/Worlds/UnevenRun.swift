@@ -31,12 +31,12 @@ struct UnevenRun {
     private var harmSeconds = 0
     private var untoldSeconds = 0
 
-    init(seed: UInt64) throws {
+    init(seed: UInt64, isHealthy: Bool = false) throws {
         generator = SeededGenerator(seed: seed)
         var layout = generator.pick(Self.layouts)
         layout.memfabric = "1.1.3"
         world = try layout.world(load: .seconds(240))
-        fault = UnevenFault(in: world, using: &generator)
+        fault = isHealthy ? UnevenFault(healthyIn: world, using: &generator) : UnevenFault(in: world, using: &generator)
         loadsBefore = world.loads
         partners = world.state.current.filter { [fault] in $0.role.isEngine && $0.role != fault.role }.map(\.id)
         let isRouter = if case .router = fault.part { true } else { false }
@@ -50,7 +50,8 @@ struct UnevenRun {
 
     /// - Returns: the first bound that does not hold.
     mutating func run() -> String? {
-        let lasts = [.stays, .returns].contains(fault.course)
+        if fault.isHealthy { return runHealthyTraffic() }
+        let lasts = fault.course == .stays || fault.course == .returns && !bounds.isOnlyLate
         while second < (lasts ? lastHarm + 400 : fault.course == .passes ? bounds.calmSeconds : 1200) {
             passSecond()
             if !lasts, world.loads > loadsBefore { return "a fault that passes has cost a load" }
@@ -70,20 +71,31 @@ struct UnevenRun {
         return fault.course == .passes && !world.leader.tellsReady ? "the fault has passed, and is still told" : nil
     }
 
+    private mutating func runHealthyTraffic() -> String? {
+        while second < 900 {
+            passSecond()
+            if world.loads > loadsBefore { return "healthy traffic has cost a load" }
+            if second > 0, !world.leader.tellsReady { return "healthy traffic is told as a fault" }
+        }
+        return nil
+    }
+
     private mutating func passSecond() {
         if second == nextSwitch { switchFault() }
         if let term = fault.termSeconds, second % term == 3 {
             world.note("ELECTION")
             world.elect()
             untoldSeconds = max(untoldSeconds - bounds.secondsPerElection, 0)
+            if bounds.isOnlyLate { harmSeconds = max(harmSeconds - bounds.secondsPerElection, 0) }
         }
         second += 1
         world.passSecondOfTraffic()
         let share = world.traffic?.failedShare ?? 0
         if share > 0 { (lastHarm, totalHarmSeconds) = (second, totalHarmSeconds + 1) }
         harmSeconds = share > 0 ? harmSeconds + 1 : 0
-        // Failures that were told do not count against a later "ready".
-        recentShares = world.leader.tellsReady ? recentShares.suffix(29) + [share] : []
+        // Failures that were told do not count against a later "ready". Neither does a stall that has ended.
+        let beginsAnew = !world.leader.tellsReady || bounds.isOnlyLate && share == 0
+        recentShares = beginsAnew ? [] : recentShares.suffix(29) + [share]
         let doesTenthFail = recentShares.reduce(0, +) / Double(max(recentShares.count, 1)) >= 0.1
         untoldSeconds = doesTenthFail ? untoldSeconds + 1 : 0
     }

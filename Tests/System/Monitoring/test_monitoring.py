@@ -241,7 +241,7 @@ class Prometheus(ClusterTest):
                 for node in nodes:
                     node.end()
         self.assertEqual(self.fired | {"GlmReduced", "GlmUnverified", "GlmFallbackStays", "GlmGroupNeedsOperator",
-                                       "GlmRequestsFail"},
+                                       "GlmRequestsFail", "GlmGroupKeepsStalling"},
                          set(re.findall(r"- alert: (\w+)", (SHIPPED / "alerts.yml").read_text())))
 
     def test_nonsense_from_the_first_start_raises_an_alert(self):
@@ -270,6 +270,17 @@ class Prometheus(ClusterTest):
             with self.raises("GlmRequestsFail"):
                 wait_for("the share of failed requests", fails_another_write, 90, pause=0.5)
             self.assertFalse(self.status()["ready"])
+        self.assertEqual([group["restarts"] for group in self.status()["groups"]], [0, 0])
+
+    def test_a_group_that_keeps_stalling_raises_an_alert_and_does_not_restart(self):
+        self.fired = set()
+        self.form(timing=self.cluster.settings["timing"] | {"canary_interval": "1s", "unresponsive_after": "60s"})
+        self.start_prometheus()
+        with self.raises("GlmGroupKeepsStalling", group="decode-0"):
+            for _ in range(3):
+                ask(f"{self.cluster.group('decode-0')['url']}/rehearsal/fault", {"fault": "stall:22"})
+                wait_for("the stall", lambda: not self.status()["ready"])
+                self.wait_until_ready()
         self.assertEqual([group["restarts"] for group in self.status()["groups"]], [0, 0])
 
     def test_a_fallback_that_stays_raises_an_alert(self):

@@ -4,6 +4,7 @@ import Base
 import ClusterState
 import Diagnosis
 import Node
+import Planning
 import Supervision
 import Testing
 
@@ -73,6 +74,37 @@ import Testing
         }
         cluster.settle(within: .seconds(120))
         #expect(try cluster.group("decode-0", by: next).generation == (recovers ? 1 : 2))
+    }
+
+    @Test func `elections do not delay the end of a stall`() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 4) {
+            $0.deployment.policy.timing.unresponsiveAfter = .seconds(60)
+        }
+        cluster.settleAndRest()
+        try wedge("decode-0", in: &cluster)
+        cluster.wait { (try? $0.machine(0).state.service.current?.level) == .notServing }
+        for _ in 1...4 {
+            cluster.pass(.seconds(20))
+            let order = OperatorRequest.members(.lead(NodeID(cluster.name(cluster.follower))))
+            #expect(try cluster.ask(try #require(cluster.leader), order).isAccepted)
+        }
+        #expect(try cluster.group("decode-0", by: 0).lastFailure != nil, "\(cluster.story)")
+    }
+
+    @Test func `a stall that ends by itself is told, and is not booked as a failure`() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 4) {
+            $0.deployment.policy.timing.unresponsiveAfter = .seconds(60)
+        }
+        cluster.settleAndRest()
+        try wedge("decode-0", in: &cluster)
+        cluster.wait { (try? $0.machine(0).state.service.current) == Service(.notServing) }
+        #expect(try cluster.status(0).briefing?.advice.contains("glm-agent pause") == true)
+        for process in cluster.processes(of: "decode-0") {
+            cluster.simulation.hosts[cluster.index(process.node)].engines[process.shard]?.isWedged = false
+        }
+        cluster.settle(within: .seconds(60))
+        #expect(try cluster.group("decode-0", by: 0).generation == 1)
+        #expect(try cluster.status(0).service.history.hasPrefix("none unplanned"))
     }
 
     @Test func `missing schedulers cause a note and no failure while the group serves`() throws {

@@ -26,7 +26,7 @@ extension ClusterEvent {
         case .retired(_, let reason): reason.text
         case .admitted(let id) where id.group.role == .router: "the address of the service has moved to \(id.group)"
         case .admitted(let id): "\(id.group) gets requests"
-        case .ejected(let id, let finding): "\(id.group) gets no requests: \(finding.text)"
+        case .ejected(let id, let finding): "\(id.group) gets no requests: \(finding.presentText)"
         case .withdrawn(let id):
             "this generation of \(id.group) gets no new requests, and ends after its last one"
         case .reinstated(let id): "this generation of \(id.group) stays"

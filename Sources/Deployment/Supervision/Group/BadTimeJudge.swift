@@ -1,4 +1,4 @@
-// Adds up the bad time of one generation, and ends it at the limit. The signs of work only choose that limit.
+// Adds up the time in which facts speak against one generation, and ends it at the limit.
 
 import Base
 import Profiles
@@ -8,6 +8,7 @@ struct BadTimeJudge: Hashable, Sendable {
     private static let evidenceTime = Duration.seconds(10)
 
     private(set) var badTime: BadTime
+    let beganAt: Instant
     private var judgedAt: Instant
     /// A period may be told again, and must count only once.
     private var countedUntil: Instant?
@@ -18,6 +19,7 @@ struct BadTimeJudge: Hashable, Sendable {
 
     init(_ agreed: BadTime, at now: Instant) {
         badTime = agreed
+        beganAt = now
         judgedAt = now
         badSince = agreed.time > .zero ? now.earlier(by: Self.evidenceTime) : nil
     }
@@ -40,19 +42,17 @@ struct BadTimeJudge: Hashable, Sendable {
             return round.waits(until: round.now + badTime.remaining) ? nil : EndCause(.nodeLost(lost.place))
         }
         noteAnswers(decision, view.health)
-        guard case .failing(let finding, let period?) = view.health,
-            let limit = view.badTimeLimit(for: finding, period, round.policy.timing), let master = view.ranks.first
+        guard case .failing(let finding, let period?) = view.health, !finding.isGuess,
+            let limit = view.limit(for: finding, period, round.policy.timing)
         else {
-            if badTime.finding?.answers != .no { badTime.drain(for: round.now - judgedAt) }
+            if badTime.finding?.answers ?? .yes == .yes { badTime.drain(for: round.now - judgedAt) }
             badSince.track(badTime.time > .zero, at: round.now)
             if badTime.time > .zero { round.decideAgain(at: round.now + max(badTime.timeUntilNextLevel, .seconds(1))) }
             return nil
         }
         count(period.span, limit: limit, at: round.now)
         let evidenceDue = (badSince ?? round.now) + min(Self.evidenceTime, round.policy.unresponsiveAfter)
-        guard badTime.remaining == .zero, round.now >= evidenceDue else { return nil }
-        if case .blocked(let place, _) = finding.evidence { return EndCause(.canaryFailed(place, finding)) }
-        return EndCause(.canaryFailed(master.place, finding))
+        return badTime.remaining == .zero && round.now >= evidenceDue ? view.end(for: finding) : nil
     }
 
     private mutating func count(_ span: ClosedRange<Instant>, limit: Duration, at now: Instant) {
@@ -76,16 +76,23 @@ struct BadTimeJudge: Hashable, Sendable {
 }
 
 extension GroupView {
-    /// The weaker the evidence, the higher the limit. Nil if the finding ends nothing.
-    func badTimeLimit(for finding: CanaryFinding, _ period: BadPeriod, _ timing: Timing) -> Duration? {
+    /// The limit of the bad time for a fact, and of the unbroken time for a guess. The weaker the evidence, the higher
+    /// it is. It is highest without `period`, and nil if the finding ends nothing.
+    func limit(for finding: CanaryFinding, _ period: BadPeriod?, _ timing: Timing) -> Duration? {
         let limits = Limits(timing, load: load)
         if finding.isSlow { return takesTraffic ? nil : limits.slowness }
+        guard let period, period.isProven else { return limits.hangWithoutProof }
+        if finding.isStall, finding.isPartial == true { return limits.hangWithoutProof }
         // TCP needs time after the return of a node.
-        let mayRecover = finding.silentNode != nil && period.age < limits.hang
+        if finding.silentNode != nil, period.age < limits.hang { return limits.hangWithoutProof }
         // A path that seems blocked may open again. Another load on the same nodes would only delay that.
-        let mayBePath = repeatsRestart && [.unexplained, .unreachable].contains(finding.evidence)
-        guard period.isProven, !mayRecover, !mayBePath else { return limits.hangWithoutProof }
+        if repeatsRestart, [.unexplained, .unreachable].contains(finding.evidence) { return limits.hangWithoutProof }
         let isHang = finding.symptom == .timeout || finding.evidence == .unreachable
         return isHang ? limits.hang : timing.unresponsiveAfter
+    }
+
+    func end(for finding: CanaryFinding) -> EndCause? {
+        if case .blocked(let place, _) = finding.evidence { return EndCause(.canaryFailed(place, finding)) }
+        return ranks.first.map { EndCause(.canaryFailed($0.place, finding)) }
     }
 }

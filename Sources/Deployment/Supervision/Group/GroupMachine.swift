@@ -42,6 +42,7 @@ public struct GroupMachine: Hashable, Sendable {
             if end.isFailure { decision.end = end } else { decision = GroupDecision(ending: end) }
         }
         decision.badTime = judge.badTime
+        StallJudge.judge(&decision, beganAt: judge.beganAt, &round)
         nextDeadline = round.nextDeadline
         return decision
     }

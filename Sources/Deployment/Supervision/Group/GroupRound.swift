@@ -41,7 +41,9 @@ struct GroupRound {
         stopwatch.since(TimedWait(kind, view.group, view.generation.value, progress: progress), orFrom: start ?? now)
     }
 
-    mutating func keep(_ kind: TimedWait.Kind) { stopwatch.keep(TimedWait(kind, view.group, view.generation.value)) }
+    mutating func keep(_ kind: TimedWait.Kind, progress: UInt64 = 0) {
+        stopwatch.keep(TimedWait(kind, view.group, view.generation.value, progress: progress))
+    }
 
     mutating func decideAgain(at instant: Instant) {
         nextDeadline = min(nextDeadline ?? instant, instant)

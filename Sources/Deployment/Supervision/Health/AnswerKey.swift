@@ -54,15 +54,23 @@ struct AnswerKey: Hashable, Sendable {
         engine.hasRandomWeights && turn > Self.learningTurns && answers(of: engine).allSatisfy(\.isEmpty)
     }
 
-    func question(for engine: CanaryEngine, turn: Int) -> Int {
+    /// The questions whose answers are checked. Only one long question has a place among the right answers. The others
+    /// stand in for it, so they need a model that knows their answers.
+    func checked(for engine: CanaryEngine, isLong: Bool) -> [Int] {
         let answers = answers(of: engine).dropLast()
-        let checked = answers.indices.filter { !answers[$0].isEmpty }
-        if !checked.isEmpty, !isLearning(engine, turn: turn) {
-            return checked[turn % checked.count]
-        }
+        let short = answers.indices.filter { !answers[$0].isEmpty }
+        guard isLong else { return short }
+        return ([TestQuestion.long] + (trustsLongTests(engine) && !engine.hasRandomWeights ? short : [])).uniqued
+    }
+
+    /// The questions for the next test. The first one has its turn.
+    func questions(for engine: CanaryEngine, turn: Int, isLong: Bool) -> [Int] {
+        let checked = checked(for: engine, isLong: isLong)
+        if isLong { return checked }
+        if !checked.isEmpty, !isLearning(engine, turn: turn) { return [checked[turn % checked.count]] + checked }
         // A model with random weights gets each question often enough to repeat its answer.
         let turnsPerQuestion = engine.hasRandomWeights ? Self.repetitions + 1 : 1
-        return turn / turnsPerQuestion % answers.count
+        return [turn / turnsPerQuestion % TestQuestion.all.count] + checked
     }
 
     mutating func learn(_ gist: TestQuestion.Gist, question: Int, from engine: CanaryEngine) {

@@ -1,5 +1,5 @@
-// The time for which an instance has given no right answers. It is the penalty of route flap damping (RFC 2439): it
-// adds up, it drains slowly, and it has one threshold for the end and a lower one for reuse.
+// The time for which facts have spoken against an instance. It is the penalty of route flap damping (RFC 2439): it adds
+// up, it drains slowly, and it has one threshold for the end and a lower one for reuse.
 
 public import Base
 
@@ -16,7 +16,7 @@ public struct BadTime: Codable, Hashable, Sendable {
 
     /// Bad time grows so many times as fast as it drains.
     private static let drainFactor = 10
-    /// Signs of work raise the limit, but must not keep a failing group in the routers.
+    /// A high limit must not keep a failing group in the routers.
     private static let reuseLimit = Duration.seconds(30)
     /// A smaller change is not worth an entry in the log. An election loses at most this time.
     private static let commitStep = Duration.seconds(5)
@@ -24,7 +24,7 @@ public struct BadTime: Codable, Hashable, Sendable {
     public private(set) var time = Duration.zero
     /// The instance ends when `time` reaches it.
     public private(set) var limit = Duration.seconds(1)
-    /// What speaks against the instance now. Only a token or a passed test ends it.
+    /// What speaks against the instance now, also if it is a guess.
     public var finding: CanaryFinding?
     public var silence: Silence?
 
@@ -46,7 +46,7 @@ public struct BadTime: Codable, Hashable, Sendable {
     /// The node that was silent, until the engine answers again.
     public var silentNode: NodeID? { silence?.isOver == false ? silence?.node : nil }
 
-    /// A new limit keeps the share that is used. So one error after a long, harmless stall ends nothing.
+    /// A new limit keeps the share that is used. So a lower limit alone ends nothing.
     public mutating func add(_ duration: Duration, limit new: Duration) {
         if new != limit { time = .milliseconds(Int64(new.inSeconds * (time / limit) * 1000)) }
         limit = new
@@ -61,7 +61,8 @@ public struct BadTime: Codable, Hashable, Sendable {
     /// Whether the leader must commit this value in place of the agreed one.
     public func differs(from agreed: BadTime) -> Bool {
         if max(time - agreed.time, agreed.time - time) >= Self.commitStep { return true }
-        return isEmpty != agreed.isEmpty || silence != agreed.silence || finding?.answers != agreed.finding?.answers
+        let isSameFinding = (finding?.answers, finding?.isGuess) == (agreed.finding?.answers, agreed.finding?.isGuess)
+        return isEmpty != agreed.isEmpty || silence != agreed.silence || !isSameFinding
     }
 }
 

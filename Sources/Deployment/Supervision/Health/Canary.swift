@@ -7,8 +7,6 @@ public import Base
 
 /// What a leader remembers about its test requests. A new leader begins without it.
 public struct Canary: Hashable, Sendable {
-    /// A test without tokens may wait so long while something seems to work.
-    private static let unclearWait = Duration.seconds(8)
     /// A failing request is replaced after this time, because it may be lost although the route works again.
     private static let failedAge = Duration.seconds(20)
     /// A request that waits is replaced after the first time if no queue holds anything, and else after the second.
@@ -104,7 +102,8 @@ public struct Canary: Hashable, Sendable {
                     isLearning: key.isLearning(generator.engine, turn: test.turn), hasUsers: hasUsers,
                     doUsersFail: doUsersFail, now: now)
                 if let next = schedule.next {
-                    calls.append(begin(&test, on: route, isLong: next.isLong, readsOnly: next.readsOnly, at: now))
+                    calls.append(
+                        test.begin(route, schedule.sides, key, isLong: next.isLong, readsOnly: next.readsOnly, at: now))
                 }
             }
             tests[route] = test
@@ -112,19 +111,12 @@ public struct Canary: Hashable, Sendable {
         return calls
     }
 
-    private func begin(_ test: inout RouteTest, on route: CanaryRoute, isLong: Bool, readsOnly: Bool, at now: Instant)
-        -> CanaryCall
-    {
-        let question = subjects[route.generator].map { key.question(for: $0.engine, turn: test.turn) } ?? 0
-        return test.begin(route, sides(of: route), question: question, isLong: isLong, readsOnly: readsOnly, at: now)
-    }
-
     private func hasUsers(at now: Instant) -> Bool {
         let showsUsers = subjects.values.contains {
             $0.progress.hasUsers || $0.hasAnsweredUsers(within: Self.userMemory, at: now)
         }
         if showsUsers { return true }
-        return tests.contains { route, test in !route.isEntry && test.results.outcome == .busy }
+        return tests.contains { route, test in !route.isEntry && test.results.outcome == .saturated }
     }
 
     // MARK: - Answers
@@ -145,7 +137,10 @@ public struct Canary: Hashable, Sendable {
         }
         let before = test
         let isLate = !judgeReplies(answer, &test, at: now, wall: wall)
-        if isLate { judgeDelay(answer, &test, at: now, wall: wall) }
+        if isLate {
+            test.countSteps(answer)
+            judgeDelay(answer, &test, since: now.earlier(by: RouteTest.workMemory), at: now, wall: wall)
+        }
         if isLate, now - request.began < ageLimit(of: test, answer) {
             test.request?.call.wait = RouteTest.nextWait
             test.request?.calledAt = now
@@ -182,15 +177,18 @@ public struct Canary: Hashable, Sendable {
         let isRead = route.engines.allSatisfy { answer[$0].signs?.ranks.isEmpty == false }
         let full = sides.last(where: \.isFull)?.engine.shard
         if full != nil { test.fullAt = now }
-        let isServing = isRead && (isFirst || sides.allSatisfy { $0.servesUsers(since: horizon) })
-        if isServing, let fullAt = test.fullAt, fullAt > horizon, test.asked == nil {
-            let engine = full ?? test.results.wait?.engine ?? route.generator
-            test.keepWaiting(.init(engine: engine, delay: .saturated), hasTokens: false, at: now)
+        let doAllAdvance = sides.allSatisfy { side in
+            let shown = answer[side.engine.shard].signs
+            return side.sign(shown, rank: shown?.ranks.first(where: \.admitsNothing)?.number, since: horizon)
+                == .advances
+        }
+        if isRead, isFirst || doAllAdvance, let fullAt = test.fullAt, fullAt > horizon, test.asked == nil {
+            test.keepWaiting(for: full ?? test.results.holder ?? route.generator, advancing: route.engines, at: now)
             test.request = nil
         } else {
             test.fullAt = nil
             test.request = nil
-            _ = begin(&test, on: route, isLong: answer.call.kind.isLong, readsOnly: false, at: now)
+            _ = test.begin(route, sides, key, isLong: answer.call.kind.isLong, readsOnly: false, at: now)
         }
     }
 
@@ -205,8 +203,9 @@ public struct Canary: Hashable, Sendable {
 
     /// How long the open request may last before a new one replaces it.
     private func ageLimit(of test: RouteTest, _ answer: CanaryAnswer) -> Duration {
-        let mayBeInPass = test.results.episode?.last.work == .unclear
-        guard test.results.outcome == .busy || mayBeInPass else { return Self.failedAge }
+        // A new request would only wait again while an engine works or stands still.
+        let isInVain = test.results.episode.map { $0.isConfirmed && $0.last.work == nil && !$0.last.isDirect }
+        if test.results.outcome == .failed, isInVain == true { return Self.failedAge }
         let isLost = sides(of: answer.call.route).contains { side in
             let shown = answer[side.engine.shard]
             guard shown.reply == nil, let ranks = shown.signs?.ranks, !ranks.isEmpty else {
@@ -228,15 +227,16 @@ public struct Canary: Hashable, Sendable {
             test.dropLongTest()
             return true
         }
-        let excuse = overload(answer, test, at: now)
-        if let excuse, let wait = wait(for: excuse.engine, excuse.activity, test, at: now) {
-            test.keepWaiting(wait, hasTokens: hasTokens(route, at: now), at: now)
+        if sides(of: route).contains(where: { isTooBusy($0, answer[$0.engine.shard], at: now) }) {
+            // The request has left the engines, so their queues say nothing about it.
+            var ended = CanaryAnswer(to: answer.call)
+            for shard in route.engines where answer[shard].signs != nil { ended[shard].signs = EngineSigns([]) }
+            judgeDelay(ended, &test, since: now.earlier(by: Self.siblingMemory), at: now, wall: wall)
             return true
         }
         for shard in route.engines {
             func fail(_ text: String, _ evidence: CanaryFinding.Evidence?, isRefusal: Bool = false) {
-                var failure = TestFailure(symptom: .error(shard.group, text), blame: evidence.map { Blame(shard, $0) })
-                if let excuse, excuse.activity == .unclear { failure.work = excuse.engine.explanation(at: now) }
+                let failure = TestFailure(symptom: .error(shard.group, text), blame: evidence.map { Blame(shard, $0) })
                 test.fail(failure, isRefusal: isRefusal, at: now, wall: wall)
             }
             switch answer[shard].reply {
@@ -244,10 +244,7 @@ public struct Canary: Hashable, Sendable {
             case .failed(let text):
                 fail(text, shard == route.prefill || answer[shard].isOwnError == true ? .reportsError : nil)
             case .unreachable(let text): fail(text, .unreachable)
-            case .refused(let text):
-                // An engine with a full queue gives no token here. Otherwise the test would wait.
-                let isStalled = !route.isEntry && answer[shard].isOverloaded == true
-                fail(text, .reportsError, isRefusal: !isStalled)
+            case .refused(let text): fail(text, .reportsError, isRefusal: true)
             case .answered, nil: continue
             }
             return true
@@ -257,26 +254,12 @@ public struct Canary: Hashable, Sendable {
         return true
     }
 
-    /// An engine that works may turn a test away, or give up on one that has waited. Nil if no engine has done so.
-    private func overload(_ answer: CanaryAnswer, _ test: RouteTest, at now: Instant)
-        -> (engine: Subject, activity: Activity)?
-    {
-        let sides = sides(of: answer.call.route)
-        for side in sides where side.engine.failsProbe && side.processesWork(at: now) {
-            // An HTTP server that computes accepts no connections.
-            if case .unreachable = answer[side.engine.shard].reply { return (side, .unclear) }
-        }
-        guard let full = sides.first(where: { answer[$0.engine.shard].isOverloaded == true }) else {
-            return nil
-        }
-        guard case .refused = answer[full.engine.shard].reply, full.engine.role.isEngine else {
-            return test.results.isSaturated ? (full, .advances) : nil
-        }
-        return (full, activity(of: [full], at: now))
-    }
-
-    private func hasTokens(_ route: CanaryRoute, at now: Instant) -> Bool {
-        sides(of: route).allSatisfy { $0.hasTokens(at: now) && $0.engine.failingRanks.isEmpty }
+    /// A healthy engine may turn a test away, or give up on one that has waited. Such a test is only late.
+    private func isTooBusy(_ side: Subject, _ shown: CanaryAnswer.Side, at now: Instant) -> Bool {
+        guard side.engine.role.isEngine else { return false }
+        // An HTTP server that computes accepts no connections.
+        if case .unreachable = shown.reply { return side.engine.failsProbe && side.processesWork(at: now) }
+        return shown.isOverloaded == true
     }
 
     private mutating func judgeText(
@@ -301,77 +284,57 @@ public struct Canary: Hashable, Sendable {
             }
             return
         }
+        let expected = engine.hasRandomWeights ? right : known
         // Prefill computes the first token, and decode the others.
-        let isFirstRight = gist.first?.hasPrefix(right[0]) == true
-        let failure = TestFailure(
-            symptom: .wrongText(text.shortened(to: 60), expected: right),
+        let isFirstRight = gist.first?.hasPrefix(expected[0]) == true
+        var failure = TestFailure(
+            symptom: .wrongText(text.shortened(to: 60), expected: expected),
             blame: Blame(isFirstRight ? route.generator : route.sender, .computesWrongToken))
+        test.dropped.drop(call.question, at: now)
+        failure.leavesQuestions = !test.dropped.left(of: key.checked(for: engine, isLong: call.kind.isLong)).isEmpty
         test.fail(failure, at: now, wall: wall)
     }
 
     // MARK: - Late tests
 
-    private mutating func judgeDelay(_ answer: CanaryAnswer, _ test: inout RouteTest, at now: Instant, wall: WallTime) {
+    /// Work before `horizon` does not count.
+    private mutating func judgeDelay(
+        _ answer: CanaryAnswer, _ test: inout RouteTest, since horizon: Instant, at now: Instant, wall: WallTime
+    ) {
         let route = answer.call.route
-        guard let generator = subjects[route.generator] else { return }
         if route.isEntry {
-            if areEnginesIdle(at: now) {
-                test.fail(.init(symptom: .timeout), at: now, wall: wall)
-            } else {
-                test.keepWaiting(.init(engine: route.generator, delay: .saturated), hasTokens: false, at: now)
-            }
-            return
+            guard areEnginesIdle(at: now) else { return test.keepWaiting(for: route.generator, advancing: [], at: now) }
+            return test.fail(.init(symptom: .timeout), at: now, wall: wall)
         }
-        test.countSteps(answer)
-        let late = lateTest(answer, test, generator: generator, at: now)
-        test.request?.hasAwaitedPrefill = answer.awaitsPrefill
-        let sides = late.sides
-        if sides.count == 2 { askForComparison(&test, without: sides.filter { $0.own != .advances }.map(\.shard)) }
-        let failure = late.timeout(of: sides)
-        guard sides.activity == .advances || !failure.isDirect,
-            let holder = sides.holder(isQueuedInDecode: late.isQueuedInDecode),
-            let wait = wait(for: holder.subject, sides.activity, test, at: now)
-        else {
-            test.fail(failure, at: now, wall: wall)
-            return
+        let late = lateTest(answer, test, since: horizon, at: now)
+        guard let holder = late.holder else { return test.fail(late.failure(at: now), at: now, wall: wall) }
+        if late.sides.count == 2 {
+            askForComparison(&test, without: route.engines.filter { !late.advancing.contains($0) })
         }
-        test.keepWaiting(wait, hasTokens: hasTokens(route, at: now), at: now)
+        let hasTokens = sides(of: route).allSatisfy { $0.hasTokens(at: now) && $0.engine.failingRanks.isEmpty }
+        test.keepWaiting(for: holder, advancing: late.advancing, hasTokens: hasTokens, at: now)
     }
 
-    private func lateTest(_ answer: CanaryAnswer, _ test: RouteTest, generator: Subject, at now: Instant) -> LateTest {
-        let prefill = answer.call.route.prefill
-        let otherPrefills = subjects.values.filter { $0.engine.role == .prefill && $0.engine.shard != prefill }
-        // An episode spans several requests. Before the open one, only passes within `siblingMemory` count.
-        let recently = min(test.request?.began ?? now, now.earlier(by: Self.siblingMemory))
+    private func lateTest(_ answer: CanaryAnswer, _ test: RouteTest, since horizon: Instant, at now: Instant)
+        -> LateTest
+    {
+        let call = answer.call
+        let open = sides(of: call.route).filter { answer[$0.engine.shard].reply == nil }.map { side in
+            let (shown, isPrefill) = (answer[side.engine.shard], side.engine.role == .prefill)
+            let owesAnswer = isPrefill ? answer.generator.reply != nil : test.isAnswerOverdue
+            let sign = side.sign(shown.signs, rank: isPrefill ? nil : call.rank, owesAnswer: owesAnswer, since: horizon)
+            return LateTest.Side(subject: side, shown: shown, sign: sign)
+        }
+        // The readings of other engines may be as old as their last tests.
+        let earlier = now.earlier(by: Self.siblingMemory)
+        let doesOtherPrefillAdvance = subjects.values
+            .filter { $0.engine.role == .prefill && $0.engine.shard != call.route.prefill }
+            .contains { $0.sign($0.progress.signs, since: earlier) == .advances }
+        // An episode spans several requests. Before the open one, only recent passes count.
+        let since = min(test.request?.began ?? now, max(test.results.episode?.since ?? now, earlier))
         return LateTest(
-            answer: answer, test: test, prefill: prefill.flatMap { subjects[$0] }, generator: generator,
-            overtaken: overtaken(answer.call, since: max(test.waitsSince, recently)),
-            otherPrefills: isPrefillDraining ? .advances : activity(of: otherPrefills, at: now), now: now)
-    }
-
-    /// Nil if the test has failed.
-    private func wait(
-        for subject: Subject, _ activity: Activity, _ test: RouteTest, at now: Instant
-    ) -> RouteResults.Wait? {
-        switch activity {
-        case .stalled: return nil
-        case .advances: return .init(engine: subject.engine.shard, delay: .saturated)
-        case .unclear:
-            // Without counters, only the end of a pass shows work. So such an engine is examined once more.
-            let limit = Self.unclearWait + (subject.progress.isBlind ? RouteTest.nextWait : .zero)
-            guard test.quietTime(at: now) < limit else { return nil }
-            return .init(engine: subject.engine.shard, delay: subject.explanation(at: now))
-        }
-    }
-
-    /// What the most active of these engines does. Their readings may be as old as their last tests.
-    private func activity(of engines: [Subject], at now: Instant) -> Activity {
-        let horizon = now.earlier(by: Self.siblingMemory)
-        if engines.contains(where: { $0.engine.answersUsers || $0.advances(since: horizon) }) {
-            return .advances
-        }
-        let mayWork = engines.contains { $0.processesWork(at: now) || $0.progress.isBlind }
-        return mayWork ? .unclear : .stalled
+            sides: open, call: call, overtaken: overtaken(call, since: since),
+            doesOtherPrefillAdvance: isPrefillDraining || doesOtherPrefillAdvance)
     }
 
     /// The engines of a call through which a test of another route has passed that began after `time`.
@@ -390,12 +353,11 @@ public struct Canary: Hashable, Sendable {
     /// An idle engine may wait for its partner. The same test without it shows whether that partner has room.
     private mutating func askForComparison(_ test: inout RouteTest, without idle: [ShardID]) {
         guard let request = test.request, !request.isCompared else { return }
-        let free = siblings(of: request.call.route).filter {
-            tests[$0]?.results.episode == nil && tests[$0]?.request == nil
-        }
-        for other in idle.compactMap({ engine in free.first { !$0.engines.contains(engine) } }) {
+        let sound = siblings(of: request.call.route).filter { tests[$0]?.results.episode == nil }
+        for other in idle.compactMap({ engine in sound.first { !$0.engines.contains(engine) } }) {
             ask(other, toRepeat: request.call)
-            test.request?.isCompared = true
+            // A route forgets the question if its own request goes on waiting.
+            if tests[other]?.request == nil { test.request?.isCompared = true }
         }
     }
 
@@ -409,9 +371,8 @@ public struct Canary: Hashable, Sendable {
     private mutating func forgetTimeouts() {
         for (route, test) in tests {
             guard let last = test.results.episode?.last else { continue }
-            let mayBeConsequence = last.symptom == .timeout || route.isEntry
             let isExplained = last.isDirect || last.blame?.evidence == .neverScheduled
-            if mayBeConsequence, !isExplained { tests[route]?.results.forgetEpisode() }
+            if last.isGuess || route.isEntry, !isExplained { tests[route]?.results.forgetEpisode() }
         }
     }
 

@@ -15,12 +15,18 @@ public struct CanaryAnalysis: Sendable {
     private static let findingDelay = Duration.seconds(15)
     /// Users count as answered for this time after their last token.
     private static let userMemory = Duration.seconds(60)
+    /// An operator is called for so many stalls of one group in this time.
+    private static let manyStalls = 3
+    static let stallMemory = Duration.seconds(1800)
 
     private var health: [ShardID: Health] = [:]
-    private var slowSince: [ShardID: WallTime] = [:]
     /// The engines that are not verified, each with what its tests get.
     private var unverified: [ShardID: TestReport] = [:]
-    private var delays: [ShardID: TestReport.Delay] = [:]
+    /// The engines for which a test waits, and those with a dropped question.
+    private var holders: Set<ShardID> = []
+    private var wavering: Set<ShardID> = []
+    /// When the recent stalls have ended.
+    private var recoveries: [(shard: ShardID, time: Instant)] = []
     public private(set) var warnings: [CanaryWarning] = []
 
     public init() {}
@@ -33,15 +39,22 @@ public struct CanaryAnalysis: Sendable {
         var report = unverified[shard] ?? TestReport(hasPassed ? .passed : .pending)
         // The first request of an engine may wait for a compiler.
         if case .neverAnswered(let finding) = self[shard], finding.work == nil { report.result = .failing }
-        if self[shard].toldFinding == nil { report.delay = delays[shard] }
+        if self[shard].toldFinding == nil {
+            if holders.contains(shard) { report.delay = .saturated }
+            if wavering.contains(shard) { report.dropsQuestion = true }
+        }
+        let stalls = recoveries.count { $0.shard == shard }
+        if stalls >= Self.manyStalls { report.stalls = stalls }
         report.overrulesProbe = self[shard].overrulesProbe
         return report
     }
 
     public mutating func judge(_ canary: Canary, _ timing: Timing, at now: Instant, wall: WallTime) {
+        let before = health
         health = [:]
         unverified = [:]
-        delays = [:]
+        holders = []
+        wavering = []
         warnings = []
         let subjects = canary.subjects.values.sorted { $0.engine.shard < $1.engine.shard }
         creditUnrouted(subjects, canary, timing, at: now)
@@ -53,10 +66,16 @@ public struct CanaryAnalysis: Sendable {
         creditAnswersToUsers(subjects, at: now)
         for (route, test) in tests { assignBlame(route, test.results, canary, at: now) }
         for subject in subjects { keepFinding(of: subject, canary, at: now, wall: wall) }
-        compareSpeeds(subjects, since: now.earlier(by: interval * 2 + CanaryCall.longestWait), at: now, wall: wall)
+        let horizon = now.earlier(by: interval * 2 + CanaryCall.longestWait)
+        compareSpeeds(subjects, after: before, since: horizon, at: now, wall: wall)
         markUnknownAnswers(subjects, canary)
         for (route, test) in tests { markLongFailures(route, test, canary) }
         warn(subjects, canary)
+        recoveries.removeAll { now - $0.time > Self.stallMemory }
+        for shard in subjects.map(\.engine.shard) where [.healthy, .saturated].contains(self[shard]) {
+            guard let finding = before[shard]?.finding, finding.isStall, finding.silentNode == nil else { continue }
+            recoveries.append((shard, now))
+        }
     }
 
     // MARK: - Signs of health
@@ -82,14 +101,19 @@ public struct CanaryAnalysis: Sendable {
     /// The best route of an engine counts. A new engine also awaits the result of a long test.
     private mutating func credit(_ route: CanaryRoute, _ test: RouteTest, _ canary: Canary) {
         let results = test.results
-        if results.outcome == .busy, let wait = results.wait { delays[wait.engine] = wait.delay }
+        if results.outcome == .saturated, let holder = results.holder { holders.insert(holder) }
+        if let engine = canary.subjects[route.generator]?.engine,
+            test.dropped.areSome(of: canary.key.checked(for: engine, isLong: false))
+        {
+            wavering.insert(engine.shard)
+        }
         for engine in canary.sides(of: route).map(\.engine) where self[engine.shard] != .healthy {
             let shard = engine.shard
             let isNew = engine.awaitsTest || engine.hasPassed == false
             let lacksLongTest = isNew && !route.isEntry && test.awaitsLongTest
             if results.episode == nil, results.outcome == .passed, !lacksLongTest {
                 health[shard] = .healthy
-            } else if results.episode == nil, results.isSaturated {
+            } else if results.episode == nil, results.outcome == .saturated {
                 health[shard] = .saturated
             } else if self[shard] == .unknown, results.outcome != .refused {
                 health[shard] = .busy
@@ -110,19 +134,22 @@ public struct CanaryAnalysis: Sendable {
         guard let blame = failing.blame, let subject = canary.subjects[blame.engine] else { return }
         let engine = subject.engine
         let isOfPath = blame.evidence == .otherServes && failing.servesOthers(blame.engine)
-        let haveUsersTokens = canary.sides(of: route).allSatisfy(\.engine.answersUsers)
         var finding = CanaryFinding(episode, on: route, blame.evidence)
         finding.silentNode = engine.silentNode
-        if engine.failsProbe || episode.last.losingOutput == blame.engine { finding.hasOwnSigns = true }
-        if isOfPath || (haveUsersTokens && !finding.symptom.isWrongText && !episode.last.isDirect) {
+        let losesOutput = episode.last.sign == .losesOutput && blame.engine == route.generator
+        if engine.failsProbe || losesOutput { finding.hasOwnSigns = true }
+        // An engine whose users get tokens does not stall as a whole.
+        let servesUsers =
+            finding.isGuess ? subject.hasTokens(at: now) : canary.sides(of: route).allSatisfy(\.engine.answersUsers)
+        if isOfPath || (servesUsers && !finding.symptom.isWrongText && !episode.last.isDirect) {
             finding.isPartial = true
         }
         let isTestTrusted = subject.trustsTests && !isRefused
         let answersUsers = canary.subjects[route.generator]?.hasAnsweredUsers(within: Self.userMemory, at: now) == true
         if isTestTrusted || engine.awaitsTest {
             let isKindTrusted = !episode.call.kind.isLong || canary.key.trustsLongTests(engine)
-            let addsBadTime = episode == results.episode && !episode.last.mayBeHealthy && isKindTrusted && !isOfPath
-            markFailing(blame.engine, finding, addsBadTime ? Self.period(of: episode) : nil)
+            let counts = episode == results.episode && isKindTrusted && (finding.isGuess || !isOfPath)
+            markFailing(blame.engine, finding, counts ? Self.period(of: episode) : nil)
         } else if isRefused || answersUsers {
             markUnverified(blame.engine, finding.symptom)
         } else {
@@ -134,7 +161,8 @@ public struct CanaryAnalysis: Sendable {
     private static func period(of episode: Episode) -> BadPeriod {
         let end = episode.failedAt
         let start = end.earlier(by: max(episode.last.age, findingDelay)).notBefore(episode.since)
-        return BadPeriod(span: min(start, end)...end, isProven: episode.last.isProof, age: end - episode.since)
+        let age = episode.last.isGuess ? episode.last.age : end - episode.since
+        return BadPeriod(span: min(start, end)...end, isProven: episode.last.isProof, age: age)
     }
 
     /// An engine with several failing routes keeps the finding with a proof, and then the one that has lasted longest.
@@ -147,20 +175,26 @@ public struct CanaryAnalysis: Sendable {
     }
 
     /// Neither an election nor the return of a node repairs anything. So the agreed finding lasts until a test passes,
-    /// users get tokens, or another engine has the blame.
+    /// users get tokens, or another engine has the blame. A guess also ends with a pass.
     private mutating func keepFinding(of subject: Subject, _ canary: Canary, at now: Instant, wall: WallTime) {
         let engine = subject.engine
         guard engine.finding?.isSlow == false || engine.silentNode != nil else { return }
         guard self[engine.shard].toldFinding == nil, unverified[engine.shard] == nil else { return }
         var finding = engine.finding ?? CanaryFinding(route: [engine.shard.group], .timeout, .alone, since: wall)
         finding.silentNode = engine.silentNode
-        let doesWorkDisprove = finding.work == .unclear || (subject.hasTokens(at: now) && !finding.symptom.isWrongText)
+        let doTokensDisprove = subject.hasTokens(at: now) && !finding.symptom.isWrongText
         let tests = canary.tests.filter { $0.key.engines.contains(engine.shard) }
         let isRefuted = tests.contains { route, test in
             let results = test.results
             if results.outcome == .refused { return true }
             if results.told != nil, route.engines.contains(where: { self[$0].toldFinding != nil }) { return true }
-            return results.episode == nil && (results.outcome == .passed || (results.isSaturated && doesWorkDisprove))
+            guard results.episode == nil, results.outcome == .saturated else {
+                return results.episode == nil && results.outcome == .passed
+            }
+            guard finding.isGuess, subject.progress.hasComputed(since: test.createdAt) else { return doTokensDisprove }
+            // The first readings of a route cannot show yet that passes are in vain.
+            let hasStoodStill = finding.evidence.isDirect || finding.work != nil
+            return doTokensDisprove || hasStoodStill || now - test.createdAt > Self.findingDelay
         }
         // Without a route, no test could refute the finding.
         guard !tests.isEmpty, !isRefuted else { return }
@@ -176,10 +210,9 @@ public struct CanaryAnalysis: Sendable {
     // MARK: - Slow groups
 
     /// The engines measure their passes themselves, so queues do not count.
-    private mutating func compareSpeeds(_ subjects: [Subject], since horizon: Instant, at now: Instant, wall: WallTime)
-    {
-        let before = slowSince
-        slowSince = [:]
+    private mutating func compareSpeeds(
+        _ subjects: [Subject], after before: [ShardID: Health], since horizon: Instant, at now: Instant, wall: WallTime
+    ) {
         let working = subjects.filter { [.healthy, .saturated].contains(self[$0.engine.shard]) }
         for subject in subjects where self[subject.engine.shard].toldFinding?.answers != .no {
             let engine = subject.engine
@@ -187,11 +220,10 @@ public struct CanaryAnalysis: Sendable {
             let stages = engine.role == .decode ? 1 : engine.shape.pipelineStages
             let limit = max(Self.slowFactor, 2 * Double(stages))
             guard let factor = slowdown(of: subject, among: working, since: horizon), factor >= limit else { continue }
-            let since = before[engine.shard] ?? wall
-            slowSince[engine.shard] = since
+            let since = before[engine.shard]?.finding.flatMap { $0.isSlow ? $0.since : nil } ?? wall
             let finding = CanaryFinding(
                 route: [engine.shard.group], .slow(factor: Int(min(factor, Self.largestFactor))), .alone, since: since)
-            health[engine.shard] = .failing(finding, BadPeriod(span: now.earlier(by: Self.findingDelay)...now))
+            health[engine.shard] = .failing(finding, BadPeriod(span: now...now, age: wall - since))
         }
     }
 
@@ -265,7 +297,7 @@ extension CanaryFinding {
             route: route.engines.map(\.group), rank: episode.call.rank, last.symptom, evidence, since: episode.lastGood)
         isPartial = episode.isPartial
         isLong = episode.call.isLong
-        isRankStalled = last.isRankStalled
+        isRankStalled = last.sign == .admitsNothing
         work = last.work
     }
 }

@@ -108,7 +108,7 @@ public struct TestQuestion: Sendable {
         ["book", "rain", "king", "salt", "blue", "car"],
     ].map(TestQuestion.init)
 
-    /// The question of a long test.
+    /// The question of a long test, unless it is dropped. An agent of 2.2.0 sends no other one.
     static let long = 2
 
     /// The right answer to each question, and then that to the long test.

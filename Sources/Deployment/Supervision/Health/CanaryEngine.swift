@@ -45,9 +45,7 @@ public struct CanaryEngine: Codable, Hashable, Sendable {
         role == other.role && revision == other.revision && shard != other.shard
     }
 
-    var isStopped: Bool {
-        if case .blocked(_, let processes) = blocked { processes.areStopped } else { false }
-    }
+    var isStopped: Bool { blocked?.isStop == true }
 }
 
 /// What the arguments of an engine say about its passes of prompts.
@@ -118,31 +116,15 @@ struct Subject: Hashable, Sendable {
         return now - processesWorkedAt <= Self.processMemory
     }
 
-    /// What may explain that it gives no token.
-    func explanation(at now: Instant) -> TestReport.Delay {
-        let mayBeInPass = progress.isBlind || (progress.isInPass && !isFrozen)
-        return processesWork(at: now) && !mayBeInPass ? .processesWork : .unclear
-    }
-
     /// Whether its users get tokens or answers now.
     func hasTokens(at now: Instant) -> Bool {
-        engine.answersUsers || progress.hasOutput(since: now.earlier(by: RouteTest.nextWait * 2))
+        engine.answersUsers || progress.hasOutput(since: now.earlier(by: RouteTest.workMemory))
     }
 
     /// Whether a test would take the place of a user.
     var isFull: Bool {
         guard let signs = progress.signs else { return false }
         return engine.role == .prefill ? signs.hasQueue : !signs.ranks.contains(where: \.hasRoom)
-    }
-
-    /// Whether its signs show work for users on each DP rank that has requests. Only its text is then unknown.
-    func servesUsers(since horizon: Instant) -> Bool {
-        let hasStalledRank = progress.signs?.ranks.contains {
-            $0.admitsNothing && !progress.hasComputed(since: horizon, rank: $0.number)
-        }
-        if progress.losesOutput || progress.losesTransfers || isFrozen { return false }
-        if progress.isInPass { return progress.isInUsualPass }
-        return hasStalledRank == false && (progress.hasOutput(since: horizon) || progress.hasComputed(since: horizon))
     }
 
     func hasAnsweredUsers(within time: Duration, at now: Instant) -> Bool {
@@ -155,12 +137,5 @@ struct Subject: Hashable, Sendable {
         // A pipelined prefill engine does not renew its snapshot while it only sends.
         let sendTime = engine.role == .prefill ? progress.sendTime : .zero
         return progress.stillFor > progress.stillLimit(chunkTokens: engine.shape.chunkTokens) + sendTime
-    }
-
-    /// Whether the engine as a whole is in a pass, or has ended a pass or a transfer since `horizon`.
-    func advances(since horizon: Instant) -> Bool {
-        if progress.hasOutput(since: horizon) { return true }
-        if engine.isStopped || isFrozen { return false }
-        return progress.isInPass || progress.isSending || progress.hasComputed(since: horizon)
     }
 }

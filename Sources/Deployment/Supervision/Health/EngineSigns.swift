@@ -126,12 +126,10 @@ struct EngineProgress: Hashable, Sendable {
     static let stepsPerSnapshot = 15
     /// A pass may take so many times as long as the measured speed predicts.
     private static let passTolerance = 3.0
-    /// The margins of `stillLimit` in seconds, for decode and for engines that compute prompts.
-    private static let decodeMargin = 10.0
-    private static let promptMargin = 6.0
+    /// The margin of `stillLimit`, in seconds.
+    private static let stillMargin = 10.0
     /// A transfer is overdue if it exceeds `sendTime` by this time.
     private static let sendMargin = Duration.seconds(6)
-    private static let largePassLimit = 16
 
     private let role: Role
     private(set) var signs: EngineSigns?
@@ -140,11 +138,9 @@ struct EngineProgress: Hashable, Sendable {
     private var stillSince: Instant?
     /// The age of the snapshots, if two readings have shown the same ones.
     private(set) var stillFor = Duration.zero
-    /// When a reading last had a newer snapshot than the one before. The first reading cannot show that.
-    private(set) var renewedAt: Instant?
     /// For these three, the time is that of the reading before the one that showed the work.
     private var computedAt: Instant?
-    private(set) var rankComputedAt: [Int: Instant] = [:]
+    private var rankComputedAt: [Int: Instant] = [:]
     private var outputAt: Instant?
     private var metricsReadAt: Instant?
     private var promptTokens: Int?
@@ -154,8 +150,6 @@ struct EngineProgress: Hashable, Sendable {
     private var stepsAtOutput: Int?
     /// The last two, oldest first.
     private(set) var paces: [Pace] = []
-    /// The last passes with the prompts of users. Short prompts cost far more for each token.
-    private var largePasses: [Pace] = []
     private var draftMarks: [Int: EngineSigns.Rank] = [:]
     /// The tokens that a step gives a request, for each DP rank whose drafts are hardly accepted any more.
     private(set) var collapses: [Int: CanaryWarning.Acceptance] = [:]
@@ -178,11 +172,11 @@ struct EngineProgress: Hashable, Sendable {
         }
         if !isSame { stillSince = min(latestRenewal(from: old, to: new) ?? time, time) }
         stillFor = isSame ? time - (stillSince ?? time) : .zero
-        if !isSame, !old.ranks.isEmpty { renewedAt = time }
         // With metrics, `readMetrics` sees the end of a transfer. Without them, only a shorter queue shows it.
         let hasEndedTransfer = output == nil && new.sending < old.sending
         if old.sending == 0 || hasEndedTransfer { sentAt = time }
-        readPaces(from: old, to: new, at: time)
+        let work = role == .prefill ? (old.prefill, new.prefill) : (old.decode, new.decode)
+        if let pace = Pace(from: work.0, to: work.1, at: time) { paces = paces.suffix(1) + [pace] }
         for rank in new.ranks { readAcceptance(of: rank) }
         signs = new
         readAt = time
@@ -195,17 +189,6 @@ struct EngineProgress: Hashable, Sendable {
         let gaps = zip(old.ranks, new.ranks).map { Duration.milliseconds(($1.timestamp ?? 0) &- ($0.timestamp ?? 0)) }
         guard let readAt, let gap = gaps.max(), gap > .zero, gap < Self.longestPass else { return nil }
         return readAt + gap
-    }
-
-    private mutating func readPaces(from old: EngineSigns, to new: EngineSigns, at time: Instant) {
-        let promptPace = Pace(from: old.prefill, to: new.prefill, at: time)
-        let ownPace = role == .prefill ? promptPace : Pace(from: old.decode, to: new.decode, at: time)
-        if let ownPace { paces = paces.suffix(1) + [ownPace] }
-        let isFirstReading = old.ranks.isEmpty
-        if let promptPace, !isFirstReading, promptPace.units > Double(Self.testTokens) {
-            largePasses.append(promptPace)
-            if largePasses.count > Self.largePassLimit { largePasses.removeFirst() }
-        }
     }
 
     private mutating func readMetrics(_ new: EngineSigns, at time: Instant) {
@@ -261,27 +244,25 @@ struct EngineProgress: Hashable, Sendable {
     /// Whether the readings cannot tell a long pass from a hang.
     var isBlind: Bool { signs?.hasCounters != true }
 
-    /// How long the snapshots may stand still: a margin, and `passTolerance` times the longest work between two.
-    func stillLimit(chunkTokens: Int) -> Duration {
-        guard let signs, !isBlind else { return Self.longestPass }
+    /// The seconds for which the snapshots may stand still at the mean speed of the engine. `chunkTokens` is the size
+    /// of a pass of prompts. Nil means their mean size.
+    private func stillSeconds(chunkTokens: Int?) -> Double {
         func seconds(_ work: EngineSigns.Work, per count: Int) -> Double {
-            Double(work.microseconds) / 1e6 / Double(max(count, 1))
+            max(Double(work.microseconds) / 1e6 / Double(max(count, 1)), 0)
         }
-        func limit(margin: Double, expected: Double) -> Duration {
-            .seconds(min(margin + Self.passTolerance * expected, Self.longestPass.inSeconds))
-        }
-        let steps = Double(Self.stepsPerSnapshot)
-        let meanStep = max(seconds(signs.decode, per: signs.decode.steps), 0)
-        if role == .decode {
-            let lastStep = paces.last?.seconds ?? 0
-            return limit(margin: Self.decodeMargin, expected: steps * max(meanStep, lastStep))
-        }
+        guard let signs else { return 0 }
+        let (prefill, decode) = (signs.prefill, signs.decode)
+        let pass = chunkTokens.map { seconds(prefill, per: prefill.units) * Double($0) }
+        let steps = seconds(decode, per: decode.steps) * Double(Self.stepsPerSnapshot)
+        guard role != .decode else { return Self.passTolerance * steps }
+        return Self.passTolerance * max(pass ?? seconds(prefill, per: prefill.steps), steps)
+    }
+
+    /// No pass of at most `chunkTokens` takes so long.
+    func stillLimit(chunkTokens: Int) -> Duration {
         // The speed is not known before the first prompt.
-        if signs.prefill.units == 0 { return Self.longestPass }
-        let slowestPerToken = largePasses.map { $0.seconds / $0.units }.max()
-        let perToken = slowestPerToken ?? seconds(signs.prefill, per: signs.prefill.units)
-        let largestPass = perToken * Double(chunkTokens)
-        return limit(margin: Self.promptMargin, expected: max(largestPass, steps * meanStep))
+        if isBlind || (role != .decode && signs?.prefill.units == 0) { return Self.longestPass }
+        return .seconds(min(Self.stillMargin + stillSeconds(chunkTokens: chunkTokens), Self.longestPass.inSeconds))
     }
 
     func hasOutput(since horizon: Instant) -> Bool {
@@ -308,18 +289,8 @@ struct EngineProgress: Hashable, Sendable {
     var showsAllRequests: Bool { !isStill && !isBlind }
 
     /// Decode also stands still while it calls a bootstrap server that it cannot reach.
-    private var mayCompute: Bool { role != .decode || signs?.hasRunning == true }
-
-    /// Only the counters tell how long a pass may take.
-    var isInPass: Bool { isStill && mayCompute && !isBlind }
-
-    /// Whether it is in a pass such as it has made before. Until it has made a large one, it must show a request.
-    var isInUsualPass: Bool {
-        guard isInPass else { return false }
-        if role == .decode { return stillFor <= stillLimit(chunkTokens: 0) - .seconds(Self.decodeMargin) }
-        guard let longest = largePasses.map(\.seconds).max() else { return signs?.ranks.allSatisfy(\.isEmpty) == false }
-        return stillFor.inSeconds <= longest * Self.passTolerance
-    }
+    var isInPass: Bool { isStill && (role != .decode || signs?.hasRunning == true) }
+    var isInUsualPass: Bool { isInPass && stillFor.inSeconds <= stillSeconds(chunkTokens: nil) }
 
     /// Whether prefill sends caches, and the oldest transfer is not overdue.
     var isSending: Bool {

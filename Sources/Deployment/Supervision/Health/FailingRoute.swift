@@ -45,7 +45,7 @@ struct FailingRoute {
         let hasTokens = canary.subjects[engine]?.hasTokens(at: now) == true
         return otherTests(of: engine).contains { test in
             guard !test.results.isFailing else { return false }
-            if isOfConnection, hasTokens, test.results.isSaturated { return true }
+            if isOfConnection, hasTokens, test.results.outcome == .saturated { return true }
             return kinds.contains {
                 let rank = engine == route.generator ? $0.rank : nil
                 return test.results.hasPassed(after: episode.since, rank: rank, isLong: $0.isLong)
@@ -61,7 +61,7 @@ struct FailingRoute {
 
         let suspect = engineThatFailsWithAll.map { Blame($0, .failsWithAll) } ?? suspectBySigns(prefill: prefill)
         // An engine that works for its users is not to blame for a timeout.
-        guard suspect.engine == episode.last.working else { return suspect }
+        guard episode.last.working == [suspect.engine] else { return suspect }
         return episode.last.blame ?? Blame(suspect.engine == prefill ? route.generator : prefill, .unexplained)
     }
 
@@ -77,7 +77,9 @@ struct FailingRoute {
     private func suspectBySigns(prefill: ShardID) -> Blame {
         let last = episode.last
         // A rank also admits nothing while it cannot reach prefill. Then no other rank can either.
-        if last.isRankStalled, episode.isPartial || last.working == prefill { return Blame(route.generator, .alone) }
+        if last.sign == .admitsNothing, episode.isPartial || last.working == [prefill] {
+            return Blame(route.generator, .alone)
+        }
         let neverPassed = canary.sides(of: route).filter { !$0.hasPassed }.map(\.engine)
         let awaitingTest = neverPassed.filter(\.awaitsTest)
         let isEvidenceWeak = [nil, .reportsError, .computesWrongToken].contains(last.blame?.evidence)

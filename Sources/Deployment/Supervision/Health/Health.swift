@@ -12,7 +12,7 @@ public enum Health: Hashable, Sendable {
     case saturated
     /// Nothing speaks against it or for it: its test has no result yet, or its partner fails.
     case busy
-    /// The period is nil if the finding adds no bad time now.
+    /// The period is nil if no present result counts toward an end.
     case failing(CanaryFinding, BadPeriod?)
     /// Its tests fail, and no user gets an answer. No revision has answered a test, so a restart would not help.
     case neverAnswered(CanaryFinding)
@@ -46,7 +46,7 @@ public struct TestReport: Codable, Hashable, Sendable {
         case unverified
     }
 
-    /// Why a test waits although nothing has failed.
+    /// What may explain a late test.
     public enum Delay: String, Codable, Hashable, Sendable {
         case saturated, processesWork, unclear
     }
@@ -59,6 +59,10 @@ public struct TestReport: Codable, Hashable, Sendable {
     public var delay: Delay?
     /// See ``Health/overrulesProbe``.
     public var overrulesProbe = false
+    /// How many stalls have recently ended by themselves. Nil if they are few.
+    public var stalls: Int?
+    /// True while a question is dropped, and others pass.
+    public var dropsQuestion: Bool?
 
     public init(_ result: Result) { self.result = result }
 }
@@ -88,6 +92,7 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
 
         /// Whether the engine shows its own fault, whatever the other routes do.
         var isDirect: Bool { if case .blocked = self { true } else { self == .frozen } }
+        var isStop: Bool { if case .blocked(_, let processes) = self { processes.areStopped } else { false } }
     }
 
     /// The groups that the requests pass.
@@ -138,6 +143,10 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
     }
 
     public var isSlow: Bool { if case .slow = symptom { true } else { false } }
+    /// Whether the tests are only late.
+    public var isStall: Bool { symptom == .timeout && !evidence.isStop }
+    /// A healthy engine may cause it. Every other finding is a fact.
+    public var isGuess: Bool { isStall || isSlow }
 }
 
 /// What an operator should know about the tests. No decision follows from it.

@@ -13,40 +13,37 @@ struct Blame: Hashable, Sendable {
     }
 }
 
-/// One failed test.
+/// One test that has failed, or one examination of a test that stalls.
 struct TestFailure: Hashable, Sendable {
     let symptom: CanaryFinding.Symptom
     var blame: Blame?
-    /// How long the signs have shown it.
+    /// How long it has lasted.
     var age = Duration.zero
+    /// For a late test: the strongest sign, and the engines that advance.
+    var sign: Sign?
+    var working: [ShardID] = []
     /// False if the engine may work nevertheless.
     var isProof = true
     /// See ``CanaryFinding/work``.
     var work: TestReport.Delay?
-    /// The side that works for its users.
-    var working: ShardID?
-    var isRankStalled = false
-    /// Whether decode has running requests, and makes no step.
-    var isDecodeStill = false
-    /// The side that makes steps, and gives no output.
-    var losingOutput: ShardID?
+    /// For wrong text: whether the route has questions that are not dropped.
+    var leavesQuestions = false
 
     /// Whether an engine shows its own fault, whatever the other routes do.
     var isDirect: Bool { blame?.evidence.isDirect == true }
-    /// Whether users may cause it, by a long pass or by texts for the tokenizer. No restart would help.
-    var mayBeHealthy: Bool {
-        work == .unclear || (work != nil && [.unreachable, .neverScheduled].contains(blame?.evidence))
-    }
-
     /// A late test may still pass. An error or a wrong text is final.
-    var isFinal: Bool { symptom != .timeout && work == nil }
+    var isFinal: Bool { symptom != .timeout }
+    var isGuess: Bool { !isFinal && sign != .stopped }
 }
 
 /// The time from a failed test until the same test passes.
 struct Episode: Hashable, Sendable {
+    /// A stall is told after two examinations, or after four if something may explain it.
+    private static let stallPatience = RouteTest.nextWait * 2
+
     let since: Instant
     let lastGood: WallTime
-    /// Whether it follows soon after another episode.
+    /// Whether it follows soon after an episode of facts.
     let isRelapse: Bool
     /// The test that has failed first. The other routes repeat it.
     let first: TestKind
@@ -58,47 +55,52 @@ struct Episode: Hashable, Sendable {
     /// Whether other tests of the route pass.
     var isPartial = false
 
-    /// One failure may be chance. An engine or a rank that stalls was examined twice before its test failed.
+    /// One failure may be chance.
     var isConfirmed: Bool {
-        if last.isDecodeStill || (last.isRankStalled && !last.isProof) { return true }
-        return isRepeated || last.isDirect || (isRelapse && !last.mayBeHealthy)
+        if last.isDirect { return true }
+        if last.isGuess { return last.age >= Self.stallPatience * (last.work == nil ? 1 : 2) }
+        return !last.leavesQuestions && (isRepeated || isRelapse)
+    }
+
+    /// Whether a wait behind the work of these engines ends the episode.
+    fileprivate func isOver(for call: CanaryCall, advancing: [ShardID], hasTokens: Bool) -> Bool {
+        guard !last.isFinal else { return hasTokens && !last.symptom.isWrongText }
+        let isOfOneKind = isPartial || last.sign == .admitsNothing
+        if isOfOneKind, !call.kind.repeats(self.call.kind) { return false }
+        if hasTokens || !isConfirmed { return true }
+        // Passes are no progress for an engine that loses their results, or for a rank that has no part in them.
+        if [.losesOutput, .losesTransfers, .admitsNothing].contains(last.sign) { return false }
+        return !advancing.allSatisfy(last.working.contains)
     }
 }
 
 struct RouteResults: Hashable, Sendable {
-    enum Outcome: Hashable, Sendable { case open, passed, busy, failed, refused }
-
-    /// The engine for which a healthy test waits.
-    struct Wait: Hashable, Sendable {
-        let engine: ShardID
-        let delay: TestReport.Delay
-    }
+    enum Outcome: Hashable, Sendable { case open, passed, saturated, failed, refused }
 
     /// A result says for this time what clients get. A failure keeps the route in doubt for twice as long.
     private static let recent = Duration.seconds(30)
 
     private(set) var outcome = Outcome.open
     private(set) var resultAt: Instant
-    /// Why the last request has waited. Nil if it has not.
-    var wait: Wait?
+    /// The engine for which a test has last waited.
+    private(set) var holder: ShardID?
     /// The open episode, and the last one that has ended.
     private(set) var episode: Episode?
     private(set) var past: Episode?
     /// When the last request of each kind began that has passed.
     private var passedAt: [TestKind: Instant] = [:]
-    private var goodAt: Instant?
+    private(set) var goodAt: Instant?
 
     init(at now: Instant) { resultAt = now }
 
-    /// The episode that is told. A fault that comes and goes is told also between its failures.
+    /// The episode that is told. A fact that comes and goes is told also between its failures.
     var told: Episode? {
         if let episode, episode.isConfirmed { return episode }
         guard let past, past.isRelapse, resultAt - past.failedAt < Self.recent else { return nil }
-        return past
+        return past.isConfirmed && !past.last.isGuess ? past : nil
     }
 
     var isFailing: Bool { episode != nil || told != nil }
-    var isSaturated: Bool { outcome == .busy && wait?.delay == .saturated }
 
     /// Whether a test has passed that began after `time`. Without `rank`, any DP rank counts.
     func hasPassed(after time: Instant, rank: Int? = nil, isLong: Bool = false) -> Bool {
@@ -120,23 +122,16 @@ struct RouteResults: Hashable, Sendable {
     /// Requests of users have passed the route at `time` or later.
     mutating func wasUsed(at time: Instant) { goodAt = time.notBefore(goodAt) }
 
-    /// Nothing shows a fault. `hasTokens`: the users of each engine of the route get answers, and no transfer fails.
-    mutating func keepWaiting(_ reason: Wait, for call: CanaryCall, hasTokens: Bool, at now: Instant) {
+    /// The test waits behind the work of `holder`. `hasTokens`: the users of each engine of the route get answers, and
+    /// no transfer fails.
+    mutating func keepWaiting(
+        _ call: CanaryCall, for holder: ShardID, advancing: [ShardID], hasTokens: Bool, at now: Instant
+    ) {
         if outcome == .refused { episode = nil }
-        if let episode, reason.delay == .saturated {
-            let isOfOneKind = episode.isPartial || episode.last.isRankStalled
-            let isSameTest = !isOfOneKind || call.kind.repeats(episode.call.kind)
-            let isDisproved =
-                switch episode.last.symptom {
-                case .timeout: hasTokens && isSameTest
-                case .error: hasTokens
-                case .wrongText, .slow: false
-                }
-            if isDisproved || (isSameTest && isGuess(episode)) { endEpisode() }
-        }
-        if reason.delay == .saturated { goodAt = now }
-        wait = reason
-        note(.busy, at: now)
+        if episode?.isOver(for: call, advancing: advancing, hasTokens: hasTokens) == true { endEpisode() }
+        goodAt = now
+        self.holder = holder
+        note(.saturated, at: now)
     }
 
     mutating func fail(
@@ -152,17 +147,21 @@ struct RouteResults: Hashable, Sendable {
         var new =
             episode
             ?? Episode(
-                since: since, lastGood: wall + (min(goodAt ?? since, since) - now), isRelapse: past != nil,
+                since: since, lastGood: wall + (min(goodAt ?? since, since) - now),
+                isRelapse: past?.last.isGuess == false,
                 first: request.call.kind, last: failure, call: request.call, failedAt: now)
         new.isRepeated = episode != nil
         new.last = failure
         // On a full engine, the tests between two wrong answers only wait.
-        if failure.isFinal { new.last.age = max(failure.age, now - new.failedAt) }
+        if failure.isFinal { new.last.age = now - new.failedAt }
+        if failure.isGuess {
+            let stalled = episode.flatMap { $0.last.isGuess ? $0.failedAt.earlier(by: $0.last.age) : nil }
+            new.last.age = now - (stalled ?? since)
+        }
         new.call = request.call
         new.failedAt = now
         new.isPartial = hasPassed(after: now.earlier(by: Self.recent).notBefore(new.isRelapse ? nil : new.since))
         episode = new
-        wait = nil
         note(isRefusal ? .refused : .failed, at: now)
     }
 
@@ -175,13 +174,8 @@ struct RouteResults: Hashable, Sendable {
     /// The failures say nothing about this route.
     mutating func forgetEpisode() { episode = nil }
 
-    /// Whether the engine may only have been busy.
-    private func isGuess(_ episode: Episode) -> Bool {
-        episode.last.work == .unclear || !(episode.isConfirmed || episode.last.isFinal)
-    }
-
     private mutating func endEpisode() {
-        guard let ended = episode.take(), !isGuess(ended), !ended.last.mayBeHealthy else { return }
+        guard let ended = episode.take(), ended.isConfirmed || !ended.last.isGuess else { return }
         past = ended
         past?.isPartial = true
     }

@@ -19,8 +19,6 @@ struct TestRequest: Hashable, Sendable {
     var calledAt: Instant
     /// Whether another route has the same test. Two routes must not ask each other for ever.
     var isCompared: Bool
-    /// Whether prefill had not replied at the last examination.
-    var hasAwaitedPrefill = false
 }
 
 /// What a leader remembers about one route.
@@ -28,11 +26,15 @@ struct RouteTest: Hashable, Sendable {
     /// The wait for a new request, and the wait after which an open one is examined again.
     private static let firstWait = Duration.seconds(5)
     static let nextWait = Duration.seconds(4)
+    /// Work counts for two examinations of a test.
+    static let workMemory = nextWait * 2
     /// The steps of the answer, and those by which a snapshot may lag.
     private static let stepsForAnswer = EngineProgress.stepsPerSnapshot + TestQuestion.tokens
 
     var request: TestRequest?
     var results: RouteResults
+    var dropped = DroppedQuestions()
+    let createdAt: Instant
     /// The number of requests so far, and the last one.
     private(set) var turn = 0
     private(set) var last: TestKind?
@@ -50,10 +52,6 @@ struct RouteTest: Hashable, Sendable {
     var longFailures: [Episode] = []
     /// When a reading last showed a full engine. Nil if the last reading has let a test pass.
     var fullAt: Instant?
-    /// When the last request began, or the first one of the open episode.
-    private(set) var waitsSince: Instant
-    /// Since when the route has neither passed nor advanced.
-    private var quietSince: Instant?
     /// The steps of the DP rank when nothing was ahead of the test any more.
     private var stepsAtStart: Int?
     /// Whether the DP rank has made all steps that the test needs.
@@ -64,7 +62,7 @@ struct RouteTest: Hashable, Sendable {
         shortSlot = offset
         longSlot = offset
         results = RouteResults(at: now)
-        waitsSince = now
+        createdAt = now
     }
 
     /// Whether short tests pass, and the first long ones have no clear result yet.
@@ -73,16 +71,15 @@ struct RouteTest: Hashable, Sendable {
         return long.lastAt == nil || request?.call.isLong == true || longFailures.count == 1
     }
 
-    func quietTime(at now: Instant) -> Duration { now - (quietSince ?? now) }
-
     // MARK: - Requests
 
     mutating func begin(
-        _ route: CanaryRoute, _ sides: [Subject], question: Int, isLong: Bool, readsOnly: Bool = false, at now: Instant
+        _ route: CanaryRoute, _ sides: [Subject], _ key: AnswerKey, isLong: Bool, readsOnly: Bool, at now: Instant
     ) -> CanaryCall {
         invariant(request == nil, "the last test request is still open")
         let kind = readsOnly ? TestKind(slot: 0, isLong: isLong) : nextKind(sides, isLong: isLong)
-        let question = kind.isLong ? TestQuestion.long : question
+        let questions = sides.last.map { key.questions(for: $0.engine, turn: turn, isLong: kind.isLong) } ?? []
+        let question = dropped.choose(from: questions)
         var call = CanaryCall(
             route, request: now.nanoseconds / 1_000_000, question: question, slot: kind.slot, rank: kind.rank,
             wait: Self.firstWait)
@@ -116,7 +113,7 @@ struct RouteTest: Hashable, Sendable {
         wasControl = failing != nil && !wasControl
         if wasControl, let failing {
             // The control of a long test differs only in its length, unless its rank admits no request at all.
-            let keepsRank = failing.isLong && results.episode?.last.isRankStalled != true
+            let keepsRank = failing.isLong && results.episode?.last.sign != .admitsNothing
             return kind(keepsRank ? failing.slot : free ?? failing.slot, isLong: false)
         }
         // A fault that has passed may return, so every second test looks for it.
@@ -137,9 +134,7 @@ struct RouteTest: Hashable, Sendable {
         request = TestRequest(call: call, began: now, calledAt: now, isCompared: asked != nil)
         guard call.readsOnly != true else { return }
         turn += 1
-        quietSince = quietSince ?? now
-        results.wait = nil
-        if results.episode == nil { waitsSince = now }
+        dropped.expire(at: now)
         if results.episode == nil || call.rank != last?.rank { stepsAtStart = nil }
         last = call.kind
         noteCost(of: call, at: now)
@@ -168,7 +163,6 @@ struct RouteTest: Hashable, Sendable {
         noteCost(of: request.call, passedIn: now - request.began, at: now)
         if request.call.kind.isLong { longFailures = [] }
         if let asked, request.call.kind.repeats(asked) { self.asked = nil }
-        quietSince = nil
         results.pass(request, at: now)
     }
 
@@ -177,28 +171,17 @@ struct RouteTest: Hashable, Sendable {
         results.forgetLongTests()
         longFailures = []
         asked = nil
-        quietSince = nil
     }
 
-    mutating func keepWaiting(_ reason: RouteResults.Wait, hasTokens: Bool, at now: Instant) {
+    mutating func keepWaiting(for holder: ShardID, advancing: [ShardID], hasTokens: Bool = false, at now: Instant) {
         guard let request else { return }
-        results.keepWaiting(reason, for: request.call, hasTokens: hasTokens, at: now)
-        if reason.delay == .saturated { quietSince = request.call.readsOnly == true ? nil : now }
+        results.keepWaiting(request.call, for: holder, advancing: advancing, hasTokens: hasTokens, at: now)
         asked = nil
     }
 
     mutating func fail(_ failure: TestFailure, isRefusal: Bool = false, at now: Instant, wall: WallTime) {
         guard let request else { return }
-        var failure = failure
-        if failure.work != nil { failure.isProof = false }
-        if results.episode == nil, !failure.isFinal { failure.age = max(failure.age, quietTime(at: now)) }
-        // No healthy wait is so long. All that time was bad time.
-        if failure.work != nil, quietTime(at: now) >= EngineProgress.longestPass {
-            if failure.mayBeHealthy { failure.age = quietTime(at: now) }
-            failure.work = nil
-        }
         results.fail(failure, request, isRefusal: isRefusal, at: now, wall: wall)
         asked = nil
-        if isRefusal { quietSince = nil }
     }
 }

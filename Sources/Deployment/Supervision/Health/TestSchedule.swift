@@ -66,7 +66,11 @@ struct TestSchedule {
         if isUrgent { return (false, false) }
         if allowsLong, test.long.lastAt == nil { return (true, false) }
         if isInDoubt { return gap >= min(Self.shortGap, interval) ? (isLongDue, false) : nil }
-        if route.isEntry { return gap >= interval * Self.intervalsForRouter ? (false, false) : nil }
+        if route.isEntry {
+            // The router may be the reason why the users have gone.
+            let hadUsers = test.results.goodAt ?? .zero > test.results.resultAt
+            return hadUsers || gap >= interval * Self.intervalsForRouter ? (false, false) : nil
+        }
 
         let isFull = test.fullAt != nil
         guard gap >= (isFull ? RouteTest.nextWait : interval) else { return nil }

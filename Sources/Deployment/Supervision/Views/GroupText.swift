@@ -26,7 +26,7 @@ extension GroupReason {
         case .nodeAbsent(let node, let wait): wait.text(for: node)
         case .heldBack(let wait): "its change waits: \(wait.text)"
         case .failsTests(let finding, let isEjected):
-            (isEjected ? "it gets no requests until it passes its tests: " : "") + finding.text
+            (isEjected ? "it gets no requests until it passes its tests: " : "") + finding.presentText
         case .collectingEnds: "a rank has ended; the others are being checked"
         case .ending(let reason): reason.text
         }
@@ -34,6 +34,8 @@ extension GroupReason {
 
     /// The reason, the end of the wait, and what happens then.
     public func text(until limit: WallTime?, then takeover: Takeover?) -> String {
+        // The limit of a stall is no upper bound, because signs of work raise it.
+        if case .failsTests = self { return text }
         guard let limit else { return text }
         return "\(text), until \(limit.secondText) at most" + clause("; then ", takeover?.text)
     }

@@ -1,20 +1,20 @@
 // The sentences about test requests.
 
-import Base
+public import Base
 
 extension TestQuestion {
     public func prompt(repetitions: Int = repetitionRange.lowerBound) -> String {
         Array(repeating: words, count: repetitions).joined().joined(separator: " ")
     }
 
-    /// Its 2,163 tokens are more than the `index_topk` of GLM-5, which is 2,048. Only then does sparse attention select
-    /// tokens. A changing letter follows each repetition. Without it, SmolLM2-135M skips a word. With it, the logit of
-    /// each right word leads by more than 5. A rehearsal engine continues only a prompt of three equal parts.
-    public static let longPrompt: String = {
+    /// Its 2,163 tokens or a few more exceed the `index_topk` of GLM-5, which is 2,048. Only then does sparse attention
+    /// select tokens. A changing letter follows each repetition. Without it, SmolLM2-135M skips a word. With it, the
+    /// logit of each right word leads by more than 5. A rehearsal engine continues only a prompt of three equal parts.
+    public var longPrompt: String {
         let letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZ".map(String.init)
-        let third = (0..<103).flatMap { all[long].words + [letters[$0 % letters.count]] }
+        let third = (0...720 / (words.count + 1)).flatMap { words + [letters[$0 % letters.count]] }
         return (third + third + third).joined(separator: " ")
-    }()
+    }
 }
 
 extension CanaryFinding {
@@ -54,6 +54,18 @@ extension CanaryFinding {
             }
         let stall = isRankStalled == true ? "that rank has a queue, and admits no request" : nil
         return [symptomText, stall, why, work?.explanation].compactMap { $0 }.joined(separator: "; ")
+    }
+
+    /// For a group that still runs.
+    public var presentText: String { text + (isStall ? "; it may hang, or only be late" : "") }
+
+    public static let pauseAdvice = "If you have paused the engine yourself, run `glm-agent pause`."
+
+    /// What follows if a guess lasts until `end`.
+    public func nextStep(until end: WallTime?) -> String? {
+        let restart = end.map { "If this lasts without a break, it restarts at \($0.secondText)." }
+        let sentences = [restart, isStall ? Self.pauseAdvice : nil].compactMap { $0 }
+        return sentences.isEmpty ? nil : sentences.joined(separator: " ")
     }
 }
 
@@ -117,6 +129,22 @@ extension TestReport {
             "\(source) refuses the test requests: \(response)"
         case (.unverified, _): "\(group) has never given the known answer to a test request"
         }
+    }
+
+    public static func text(stalls: Int, of group: String) -> String {
+        let minutes = Int(CanaryAnalysis.stallMemory.inSeconds) / 60
+        return """
+            \(group) has stalled and recovered \(stalls) times in \(minutes) minutes, and the agent does not end it \
+            for that. If very long prompts do not explain it, run `glm-agent restart \(group)`
+            """
+    }
+
+    public static func text(droppedQuestionOf groups: [String]) -> String {
+        let minutes = Int(DroppedQuestions.memory.inSeconds) / 60
+        return """
+            a test question has got wrong text from \(groups.joined(separator: ", ")), and others pass. So it is \
+            dropped for \(minutes) minutes. If this note stays, check the answers with a client
+            """
     }
 
     public static let remedy =

@@ -139,26 +139,25 @@ public struct WatchedGroup: Sendable {
         stopwatch.endRound()
         verdict = decision.verdict(on: view, at: now)
         badTime = decision.badTime
-        forecast = restartForecast(view, at: wall)
+        forecast = restartForecast(view, remaining: decision.until.map { $0 - now } ?? badTime.remaining, at: wall)
         let found = resultOfDecision(decision) ?? resultOfTests(canary, analysis) ?? resultOfReadings(settings)
         result = found.result
         reason = found.reason
     }
 
-    private func restartForecast(_ view: GroupView, at wall: WallTime) -> RestartForecast? {
-        guard let finding = health.toldFinding, !verdict.mustEnd else { return nil }
-        func limit(isProven: Bool) -> Duration? {
-            view.badTimeLimit(for: finding, BadPeriod(span: .zero ... .zero, isProven: isProven), machine.policy.timing)
-        }
-        guard let shortest = limit(isProven: true), let longest = limit(isProven: false) else { return nil }
+    private func restartForecast(_ view: GroupView, remaining: Duration, at wall: WallTime) -> RestartForecast? {
+        guard let finding = health.toldFinding, !verdict.mustEnd,
+            let shortest = view.limit(for: finding, BadPeriod(span: .zero ... .zero), machine.policy.timing),
+            let longest = view.limit(for: finding, nil, machine.policy.timing)
+        else { return nil }
         guard case .failing(_, let period) = health else {
             return RestartForecast(wait: shortest...longest, since: nil)
         }
         guard period != nil else { return nil }
-        // An agent sees the processes, so it may have a proof that is missing here.
-        let latest = max(badTime.remaining, .seconds(1))
-        let earliest = badTime.time < shortest ? min(shortest - badTime.time, latest) : latest
-        return RestartForecast(wait: earliest...latest, since: wall)
+        // An agent sees the processes, so it may know that nothing works in a stall.
+        let latest = max(remaining, .seconds(1))
+        let earliest = finding.isGuess ? latest - (longest - shortest) : latest
+        return RestartForecast(wait: (earliest > .zero ? earliest : latest)...latest, since: wall)
     }
 
     /// Nil if the agent would call the group ready.
@@ -200,7 +199,7 @@ public struct WatchedGroup: Sendable {
         }
         // A router gets no further test while the service has users.
         if isRouter { return health == .unknown ? nil : (.pending, .awaitsAnswer) }
-        if readings.progress.isInPass {
+        if readings.progress.isInPass, !readings.progress.isBlind {
             return (.pending, .frozen(for: readings.progress.stillFor))
         }
         return (.pending, .tests(report))

@@ -12,6 +12,7 @@ import Testing
         var blamed: Set<String> = []
         var ended: Set<String> = []
         var hasWaited = false
+        var hasBadTime = false
     }
 
     private func replay(_ name: String) throws -> Outcome {
@@ -32,10 +33,12 @@ import Testing
                 let master = RankView(
                     node: NodeID("n1"), rank: .master, absentSince: nil, hasReported: true, report: report)
                 var view = GroupView(ranks: [master])
+                view.group = shard.group
                 view.health = analysis[shard]
                 if view.health.finding != nil { outcome.blamed.insert(shard.group.name) }
                 let decision = machines[shard, default: GroupMachine(policy: policy)].decide(
                     view, &stopwatch, at: record.instant)
+                if decision.badTime.time > .zero { outcome.hasBadTime = true }
                 if decision.end != nil {
                     outcome.ended.insert(shard.group.name)
                 }
@@ -43,6 +46,7 @@ import Testing
                     outcome.hasWaited = true
                 }
             }
+            stopwatch.endRound()
         }
         return outcome
     }
@@ -50,13 +54,13 @@ import Testing
     @Test(
         arguments: [
             ("retraction", []), ("no-loads", []), ("rough-pair", ["decode-0"]), ("rough-mixed", []),
-            ("tokenizer", ["prefill-0"]),
+            ("long-prompt", []), ("slow-tokens", []), ("tokenizer", ["prefill-0"]),
             ("compiler", ["decode-0"]), ("trace", ["decode-0"]), ("old-long-passes", ["prefill-0"]),
         ] as [(String, Set<String>)])
     func `a healthy wait ends no group, and is told only if no token comes`(recording: String, told: Set<String>) throws
     {
         let outcome = try replay(recording)
-        #expect(outcome.hasWaited && outcome.ended == [])
+        #expect((outcome.hasWaited || !told.isEmpty) && outcome.ended == [] && !outcome.hasBadTime)
         #expect(outcome.blamed == told)
     }
 

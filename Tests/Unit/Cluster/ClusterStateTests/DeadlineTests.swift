@@ -176,15 +176,6 @@ import Testing
         #expect(next.revision == 2)
     }
 
-    @Test func `stalls that add up roll a change back`() throws {
-        var (world, decode) = try worldOnTrial()
-        for _ in 1...5 where world.state.revision == 2 {
-            world.inject(.stall(decode.nodes[0], for: .seconds(50)))
-            world.run(for: .seconds(100))
-        }
-        #expect(world.state.revision == 3, "\(world.story)")
-    }
-
     @Test func `a trial ends although the engine stalls again and again`() throws {
         var (world, decode) = try worldOnTrial()
         for _ in 1...6 {

@@ -74,6 +74,16 @@ import Testing
         #expect(state.events.count == 2 * ReplicatedState.frequentEventLimit)
     }
 
+    @Test(arguments: [
+        (Service(.full), 0), (Service(.notServing, because: .failure), 400),
+        (Service(.notServing, because: .change), 300),
+    ])
+    func `a stall is booked only if it ends as a failure, and then from its start`(next: Service, seconds: Int) {
+        let state = state(after: [(0, Service(.full)), (100, Service(.notServing)), (200, next), (500, Service(.full))])
+        let booked = Service.Cause.allCases.map { state.service.downtime(by: $0, at: time(600)) }
+        #expect(booked.reduce(.zero, +) == .seconds(seconds))
+    }
+
     @Test(arguments: [Int64.min, -1, .max]) func `a wrong clock causes no crash`(clock: Int64) {
         var state = state(after: [(0, lost)])
         let wrong = WallTime(millisecondsSinceEpoch: clock)

@@ -13,7 +13,16 @@ private let chosenSeeds = getenv("GLM_TEST_SEEDS").map {
     private static let seeds = (chosenSeeds?.first ?? 1)...(chosenSeeds?.last ?? 20)
 
     @Test(arguments: seeds) func `a drawn fault is told, and costs no more than its repair`(seed: UInt64) throws {
-        var run = try UnevenRun(seed: seed)
+        judge(try UnevenRun(seed: seed), seed: seed)
+    }
+
+    @Test(arguments: seeds.prefix((seeds.count + 1) / 2))
+    func `drawn healthy traffic costs no load, and is no finding`(seed: UInt64) throws {
+        judge(try UnevenRun(seed: seed, isHealthy: true), seed: seed)
+    }
+
+    private func judge(_ drawn: UnevenRun, seed: UInt64) {
+        var run = drawn
         guard let complaint = run.run() else { return }
         Issue.record(
             """

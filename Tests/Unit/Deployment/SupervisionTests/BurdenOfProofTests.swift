@@ -186,17 +186,6 @@ private let pair = ["prefill-0", "decode-0"]
         #expect(bench.run(30) == ["decode-0"])
     }
 
-    @Test func `waves for the tokenizer never add up`() {
-        var bench = serving()
-        bench.working = "prefill-0"
-        for _ in 1...10 {
-            bench.set("prefill-0", .silent)
-            #expect(bench.run(100) == ["prefill-0"] && bench.ending == [])
-            bench.set("prefill-0", nil)
-            bench.run(20)
-        }
-    }
-
     @Test func `short tests go on after long ones are refused`() {
         var bench = serving()
         bench.engines[1].answersUsers = true
@@ -207,6 +196,13 @@ private let pair = ["prefill-0", "decode-0"]
             bench.run(seconds)
         }
         #expect(bench["decode-0"] == .healthy)
+    }
+
+    @Test func `a lower limit keeps the share of the bad time that is used`() {
+        var bad = BadTime()
+        bad.add(.seconds(150), limit: .seconds(300))
+        bad.add(.zero, limit: .seconds(60))
+        #expect(bad.time == .seconds(30))
     }
 
     @Test func `one error after a long stall ends nothing`() {

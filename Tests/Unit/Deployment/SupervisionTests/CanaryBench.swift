@@ -19,9 +19,15 @@ struct CanaryBench {
         case bans(rank: Int)
         /// It has no users, and one DP rank admits nothing.
         case stalls(rank: Int)
+        /// One DP rank runs its requests without a step. The users of the others get tokens.
+        case hangs(rank: Int)
         /// One DP rank of the generator, or all, computes this text.
         case says(String, rank: Int? = nil)
         case varies, refuses
+        /// It is healthy, and gives wrong text for every second test with one of these questions. Nil means any length.
+        case wavers(questions: [Int], isLong: Bool?)
+        /// No request passes between this prefill engine and that decode group. Both work with other partners.
+        case losesPath(to: String)
         /// Only its answers to long prompts are wrong, or it refuses those.
         case garblesLongPrompts, refusesLongPrompts
         /// It is healthy, and its queue is full. A test still finds a place within a second.
@@ -37,6 +43,10 @@ struct CanaryBench {
         case slowNetwork
         /// It is healthy, and computes one long prompt in chunks.
         case chunks
+        /// It is healthy. DP rank 0 computes a long prompt, and the other ranks run a request without a step.
+        case promptOnOneRank
+        /// It is healthy, and its users get tokens. Its steps are so slow that the counters leave them out.
+        case slowSteps
         /// It is healthy, and has just got the cache of the test.
         case receivesCache
         /// It is healthy, and has only the test.
@@ -70,6 +80,7 @@ struct CanaryBench {
     private(set) var calls: [CanaryCall] = []
 
     private var machines: [ShardID: GroupMachine] = [:]
+    private var stopwatch = Stopwatch()
     private(set) var decisions: [String: GroupDecision] = [:]
     private var conditions: [GroupName: (condition: Condition, since: Int)] = [:]
     private var open: [(call: CanaryCall, since: Int)] = []
@@ -147,6 +158,7 @@ struct CanaryBench {
             answerCalls(at: now, wall: wall)
             analysis.judge(canary, Timing(), at: now, wall: wall)
             for index in engines.indices { decide(index, at: now) }
+            stopwatch.endRound()
             blamed.formUnion(failing.keys)
         }
         return blamed
@@ -171,7 +183,7 @@ struct CanaryBench {
         view.load = load
         view.takesTraffic = false
         view.badTime = decisions[shard.group.name]?.badTime ?? BadTime()
-        var stopwatch = Stopwatch()
+        view.group = shard.group
         let decision = machines[shard, default: GroupMachine(policy: GroupDriver.policy)].decide(
             view, &stopwatch, at: now)
         decisions[shard.group.name] = decision
@@ -207,7 +219,9 @@ struct CanaryBench {
         for side in call.route.isEntry ? engines.map(\.shard) : call.route.engines {
             switch self[side] {
             case .losesRequests, .frozen, .stopped, .silent, .stuckTransfers, .longPasses, .full,
-                .awaitsPrefill, .slowNetwork, .holdsTest, .chunks, .stalls(rank):
+                .awaitsPrefill, .slowNetwork, .holdsTest, .chunks, .stalls(rank), .hangs(rank), .promptOnOneRank,
+                .slowSteps,
+                .losesPath(call.route.generator.group.name):
                 return (nil, nil)
             case .overflows: return (nil, .refused("HTTP 503"))
             case .frozenDetokenizer, .receivesCache: return (done, nil)
@@ -219,6 +233,9 @@ struct CanaryBench {
                 return (.refused("HTTP 400"), .refused("HTTP 400"))
             case .says(let other, let only) where only ?? rank == rank:
                 text = side.group.role == .prefill || other.isEmpty ? other : "\(text.prefix { $0 != " " }) \(other)"
+            case .wavers(let questions, let isLong) where [nil, call.isLong].contains(isLong):
+                guard questions.contains(call.question), second % 4 < 2 else { break }
+                text = "\(text.prefix { $0 != " " }) a b"
             case .varies: text = "w\(second)"
             default: break
             }
@@ -239,6 +256,9 @@ struct CanaryBench {
             idle.set(shard.group.name, .idle)
             var ranks = idle.signs(of: shard, holds: holds, at: time).ranks
             ranks[stalled].queued = ranks[stalled].held
+            for call in calls where call.route.generator == shard && call.rank != stalled {
+                ranks[call.rank ?? 0].decode.steps += TestQuestion.tokens
+            }
             return EngineSigns(ranks, output: 0)
         }
         let (condition, since) = conditions[shard.group] ?? (.slow(factor: 1), 0)
@@ -255,7 +275,8 @@ struct CanaryBench {
         case .slowNetwork: (rank.sending, rank.usedTokens) = (9, 9000)
         case .longPasses(let length):
             (clock, output) = (time - max(time - since, 0) % length, since)
-        case .chunks: (rank.held, rank.usedTokens, output) = (0, 9000, since)
+        case .slowSteps: (rank.running, rank.held, clock) = (1, 0, time - max(time - since, 0) % 45)
+        case .chunks, .promptOnOneRank: (rank.held, rank.usedTokens, output) = (0, 9000, since)
         case .idle, .receivesCache: (rank.held, output) = (1, 0)
         case .holdsTest: rank.running = 1
         case .full, .overflows, .crowded: (rank.running, rank.queued) = (8, 30)
@@ -266,7 +287,7 @@ struct CanaryBench {
         }
         if shard.group.role == .decode { clock -= clock % max(15 / stepsPerSecond, 1) }
         rank.held += rank.queued
-        var work = [.awaitsPrefill, .losesRequests].contains(condition) ? since : clock
+        var work = [.awaitsPrefill, .losesRequests, .slowSteps].contains(condition) ? since : clock
         if [.idle, .receivesCache].contains(condition) { work = 0 }
         if shard.group.role == .prefill, let idleSince = decodeHangsSince {
             (work, output) = (idleSince, idleSince)
@@ -278,7 +299,7 @@ struct CanaryBench {
             rank.prefill = .init(
                 steps: work * tokensPerSecond / 16384, units: work * tokensPerSecond + healthChecks,
                 microseconds: micros)
-            if shard.group.role != .prefill, condition != .chunks {
+            if shard.group.role != .prefill, ![.chunks, .promptOnOneRank].contains(condition) {
                 rank.decode = .init(steps: work * stepsPerSecond, units: work * 400, microseconds: micros)
                 rank.generated = accepted
             }
@@ -286,7 +307,14 @@ struct CanaryBench {
         let count = shard.group.role == .prefill ? 1 : Self.ranks
         return EngineSigns(
             (0..<(hasSnapshots ? count : 0)).map { number in
+                var rank = rank
                 rank.number = number
+                if condition == .hangs(rank: number) {
+                    (rank.running, rank.prefill, rank.decode) = (1, .init(), .init())
+                }
+                if condition == .promptOnOneRank, number > 0 {
+                    (rank.running, rank.usedTokens, rank.prefill) = (1, 13, .init())
+                }
                 return rank
             }, output: output)
     }

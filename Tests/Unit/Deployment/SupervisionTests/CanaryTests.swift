@@ -62,7 +62,9 @@ private let mixed = ["mixed-0", "mixed-1"]
             bench.set(group, fault)
             #expect(bench.run(30) == [group], "phase \(phase)")
             #expect(bench.run(70) == [group] && bench.failing[group]?.evidence == evidence)
-            #expect(bench.badTime(of: group) >= Timing().unresponsiveAfter)
+            let isLate = fault == .frozenDetokenizer(isFull: true) || bench.failing[group]?.isSlow == true
+            if isLate { bench.run(230) }
+            #expect(bench.ending == [group], "phase \(phase)")
             bench.set(group, nil)
             bench.run(30)
             #expect(bench.failing.isEmpty)
@@ -149,7 +151,7 @@ private let mixed = ["mixed-0", "mixed-1"]
         bench.set("prefill-1", .losesRequests)
         bench.run(50)
         bench.engines.removeFirst()
-        bench.run(30)
+        bench.run(35)
         #expect(bench.ending == ["prefill-1"])
     }
 
@@ -277,18 +279,6 @@ private let mixed = ["mixed-0", "mixed-1"]
         #expect(bench.run(15) == ["prefill-0"])
     }
 
-    @Test func `long passes of an SGLang without counters never add up`() {
-        var bench = CanaryBench(pair)
-        bench.hasCounters = false
-        for _ in 1...20 {
-            bench.set("prefill-0", nil)
-            bench.run(15)
-            bench.set("prefill-0", .frozen)
-            bench.run(100)
-            #expect(bench.failing["prefill-0"] != nil && bench.badTime(of: "prefill-0") == .zero)
-        }
-    }
-
     @Test(arguments: [.says("a b", rank: 2), .garblesLongPrompts] as [CanaryBench.Condition])
     func `a partial fault is told as partial, and elections do not hide it`(fault: CanaryBench.Condition) {
         var bench = serving(pair)
@@ -321,14 +311,14 @@ private let mixed = ["mixed-0", "mixed-1"]
         #expect(bench.analysis.warnings.map(\.text).first?.contains("usually 2.9") == true)
     }
 
-    @Test func `a prefill group whose node was silent gets no bad time for a decode group that fails with all`() {
+    @Test func `a prefill group whose node was silent is not ended for a decode group that fails with all`() {
         var bench = CanaryBench(["prefill-0", "prefill-1", "decode-0"])
         bench.run(60)
         bench.set("decode-0", .frozen)
         bench.engines[0].silentNode = NodeID("n1")
         bench.forget()
         bench.run(25)
-        #expect(bench.badTime(of: "prefill-0") == .zero && bench.badTime(of: "decode-0") > .zero)
+        #expect(bench.secondsUntilEnd() != nil && bench.ending == ["decode-0"])
     }
 
     @Test func `a healthy engine gets one test for each route in each interval`() {
