@@ -17,7 +17,10 @@ enum StallJudge {
         var waits = [(since: round.since(.finding, progress: Self.anyGuess), limit: longest)]
         if let limit = view.limit(for: finding, period, timing), limit < longest {
             waits.append((round.since(.finding, progress: Self.withoutWork), limit))
-        } else if finding.work != .processesWork, finding.isPartial != true {
+        } else if period?.isProven == true, finding.isPartial == true {
+            // The other answers may only be old streams. The short limit waits for their end.
+            _ = round.since(.finding, progress: Self.withoutWork)
+        } else if finding.work != .processesWork {
             // Only a sign is missing, as after an election.
             round.keep(.finding, progress: Self.withoutWork)
         }

@@ -96,6 +96,16 @@ private let stalls: [(String, CanaryBench.Condition)] = [
         #expect((300...370).contains(bench.secondsUntilEnd() ?? 0) && bench.ending == [group])
     }
 
+    @Test(arguments: [(30, 60...85), (200, 200...220)])
+    func `an engine that takes no new request ends only after its old streams`(streams: Int, end: ClosedRange<Int>) {
+        var bench = serving()
+        bench.engines[1].answersUsers = true
+        bench.set("decode-0", .losesRequests)
+        #expect(!ends(&bench, within: streams))
+        bench.engines[1].answersUsers = false
+        #expect(end.contains(streams + (bench.secondsUntilEnd() ?? 3600)))
+    }
+
     @Test func `an election does not join two stalls`() {
         var bench = serving(["mixed-0"])
         bench.set("mixed-0", .frozen)
