@@ -274,7 +274,7 @@ class Prometheus(ClusterTest):
 
     def test_a_group_that_keeps_stalling_raises_an_alert_and_does_not_restart(self):
         self.fired = set()
-        self.form(timing=self.cluster.settings["timing"] | {"canary_interval": "1s", "unresponsive_after": "60s"})
+        self.form(timing=self.cluster.settings["timing"] | {"canary_interval": "2s", "unresponsive_after": "60s"})
         self.start_prometheus()
         with self.raises("GlmGroupKeepsStalling", group="decode-0"):
             for _ in range(3):
