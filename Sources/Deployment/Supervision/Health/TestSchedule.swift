@@ -28,7 +28,8 @@ struct TestCost: Hashable, Sendable {
 
 /// Plans the next call of a route that has no open request.
 struct TestSchedule {
-    /// The time between two requests while something is in doubt.
+    /// The mean time between two requests while something is in doubt. The leader may decide only once in this time, so
+    /// a request is due after half of it.
     static let shortGap = Duration.seconds(2)
     private static let shortGapLimit = Duration.seconds(600)
     private static let longGapLimit = Duration.seconds(3600)
@@ -65,7 +66,7 @@ struct TestSchedule {
         if route.isEntry, test.turn > 0, !isInDoubt, hasUsers { return nil }
         if isUrgent { return (false, false) }
         if allowsLong, test.long.lastAt == nil { return (true, false) }
-        if isInDoubt { return gap >= min(Self.shortGap, interval) ? (isLongDue, false) : nil }
+        if isInDoubt { return gap >= min(Self.shortGap / 2, interval) ? (isLongDue, false) : nil }
         if route.isEntry {
             // The router may be the reason why the users have gone.
             let hadUsers = test.results.goodAt ?? .zero > test.results.resultAt

@@ -74,6 +74,8 @@ struct CanaryBench {
     var tokensPerSecond = 32768
     /// The speed of decode. It renews its snapshot after 15 steps.
     var stepsPerSecond = 20
+    /// How often the leader looks for tests that are due.
+    var secondsPerDecision = 1
     private(set) var canary = Canary()
     private(set) var analysis = CanaryAnalysis()
     private(set) var second = 1000
@@ -152,7 +154,7 @@ struct CanaryBench {
                 (engines[index].rightAnswers, engines[index].isTestable) = (answers, true)
             }
             canary.watch(engines, canPair: { _, _ in true }, at: now)
-            let new = canary.calls(every: .seconds(10), at: now)
+            let new = second.isMultiple(of: secondsPerDecision) ? canary.calls(every: .seconds(10), at: now) : []
             open += new.map { ($0, second) }
             calls += new.filter { $0.readsOnly != true }
             answerCalls(at: now, wall: wall)

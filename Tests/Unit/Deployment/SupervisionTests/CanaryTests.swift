@@ -150,9 +150,9 @@ private let mixed = ["mixed-0", "mixed-1"]
         var bench = serving(three)
         bench.set("prefill-1", .losesRequests)
         bench.run(50)
+        var undisturbed = bench
         bench.engines.removeFirst()
-        bench.run(35)
-        #expect(bench.ending == ["prefill-1"])
+        #expect(bench.secondsUntilEnd() == undisturbed.secondsUntilEnd() && bench.ending == ["prefill-1"])
     }
 
     @Test func `one late answer does not delay the next finding`() {
@@ -319,6 +319,16 @@ private let mixed = ["mixed-0", "mixed-1"]
         bench.forget()
         bench.run(25)
         #expect(bench.secondsUntilEnd() != nil && bench.ending == ["decode-0"])
+    }
+
+    @Test func `a route in doubt gets a test each 2 s, also if the leader decides only so often`() {
+        var bench = serving(["mixed-0"])
+        bench.secondsPerDecision = 2
+        bench.set("mixed-0", .says("a b"))
+        bench.run(20)
+        let before = bench.calls.count
+        bench.run(20)
+        #expect(bench.calls.count - before == 10)
     }
 
     @Test func `a healthy engine gets one test for each route in each interval`() {
