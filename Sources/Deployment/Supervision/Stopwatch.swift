@@ -40,7 +40,7 @@ public struct TimedWait: Codable, Hashable, Sendable {
     /// The generation, or for the launch gate and a trial the revision.
     public let number: UInt64
     public let node: NodeID?
-    /// For `stall`: a fingerprint of the progress. For `finding`, ``StallJudge`` numbers its waits with it.
+    /// Tells the waits of one kind and one generation apart. For `stall`, it is a fingerprint of the progress.
     public let progress: UInt64
 
     public init(

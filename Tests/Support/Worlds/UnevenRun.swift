@@ -86,6 +86,7 @@ struct UnevenRun {
             world.note("ELECTION")
             world.elect()
             untoldSeconds = max(untoldSeconds - bounds.secondsPerElection, 0)
+            // A stall leaves no bad time that would keep its group ejected. So each return must be found again.
             if bounds.isOnlyLate { harmSeconds = max(harmSeconds - bounds.secondsPerElection, 0) }
         }
         second += 1

@@ -43,7 +43,7 @@ struct BadTimeJudge: Hashable, Sendable {
         }
         noteAnswers(decision, view.health)
         guard case .failing(let finding, let period?) = view.health, !finding.isGuess,
-            let limit = view.limit(for: finding, period, round.policy.timing)
+            let limit = view.limit(for: finding, provenFor: period.provenFor, round.policy.timing)
         else {
             if badTime.finding?.answers ?? .yes == .yes { badTime.drain(for: round.now - judgedAt) }
             badSince.track(badTime.time > .zero, at: round.now)
@@ -77,14 +77,14 @@ struct BadTimeJudge: Hashable, Sendable {
 
 extension GroupView {
     /// The limit of the bad time for a fact, and of the unbroken time for a guess. The weaker the evidence, the higher
-    /// it is. It is highest without `period`, and nil if the finding ends nothing.
-    func limit(for finding: CanaryFinding, _ period: BadPeriod?, _ timing: Timing) -> Duration? {
+    /// it is. It is highest without a proof, and nil if the finding ends nothing.
+    func limit(for finding: CanaryFinding, provenFor age: Duration?, _ timing: Timing) -> Duration? {
         let limits = Limits(timing, load: load)
         if finding.isSlow { return takesTraffic ? nil : limits.slowness }
-        guard let period, period.isProven else { return limits.hangWithoutProof }
+        guard let age else { return limits.hangWithoutProof }
         if finding.isStall, finding.isPartial == true { return limits.hangWithoutProof }
         // TCP needs time after the return of a node.
-        if finding.silentNode != nil, period.age < limits.hang { return limits.hangWithoutProof }
+        if finding.silentNode != nil, age < limits.hang { return limits.hangWithoutProof }
         // A path that seems blocked may open again. Another load on the same nodes would only delay that.
         if repeatsRestart, [.unexplained, .unreachable].contains(finding.evidence) { return limits.hangWithoutProof }
         let isHang = finding.symptom == .timeout || finding.evidence == .unreachable

@@ -3,26 +3,23 @@
 import Base
 
 enum StallJudge {
-    /// The numbers of the two waits: that of every guess, and that of a stall in which nothing works.
+    /// The numbers of the two waits: that of every guess, and that of a guess which each examination proves.
     private static let anyGuess: UInt64 = 1
-    private static let withoutWork: UInt64 = 2
+    private static let proven: UInt64 = 2
 
     /// Tells `decision` when the generation ends if the guess lasts, and ends it then. A wait from before `beganAt`
     /// comes from another leader.
     static func judge(_ decision: inout GroupDecision, beganAt: Instant, _ round: inout GroupRound) {
         let (view, timing) = (round.view, round.policy.timing)
         guard case .failing(let finding, let period) = view.health, finding.isGuess, decision.end == nil,
-            let longest = view.limit(for: finding, nil, timing)
+            let longest = view.limit(for: finding, provenFor: nil, timing)
         else { return }
         var waits = [(since: round.since(.finding, progress: Self.anyGuess), limit: longest)]
-        if let limit = view.limit(for: finding, period, timing), limit < longest {
-            waits.append((round.since(.finding, progress: Self.withoutWork), limit))
-        } else if period?.isProven == true, finding.isPartial == true {
-            // The other answers may only be old streams. The short limit waits for their end.
-            _ = round.since(.finding, progress: Self.withoutWork)
-        } else if finding.work != .processesWork {
-            // Only a sign is missing, as after an election.
-            round.keep(.finding, progress: Self.withoutWork)
+        if let age = period?.provenFor, let limit = view.limit(for: finding, provenFor: age, timing) {
+            waits.append((round.since(.finding, progress: Self.proven), limit))
+        } else if round.now - beganAt < timing.unresponsiveAfter {
+            // A new leader needs time for its own proof.
+            round.keep(.finding, progress: Self.proven)
         }
         guard let period else { return }
         // One finding may span the stalls of several routes. Each of them counts alone.

@@ -73,4 +73,6 @@ public struct BadPeriod: Hashable, Sendable {
     var isProven = true
     /// How long the tests have failed without a break.
     var age = Duration.zero
+
+    var provenFor: Duration? { isProven ? age : nil }
 }

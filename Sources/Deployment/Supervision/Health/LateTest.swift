@@ -114,17 +114,17 @@ struct LateTest {
         guard sides.count == 2 else { return advancing.first }
         guard sides.allSatisfy(\.mayWait) else { return nil }
         let (prefill, decode) = (sides[0], sides[1])
+        let (isPrefillBusy, isDecodeBusy) = (prefill.sign == .advances, decode.sign == .advances)
         // Prefill begins only when decode has reserved room. An old snapshot cannot show that.
-        let hasRoom = rank.map { $0.queued == 0 && $0.held > 0 && $0 != decode.shown.earlier?[call.rank] } == true
-        if !hasRoom, !overtaken.contains(decode.shard) {
-            if decode.sign == .advances {
-                return prefill.sign == .advances && rank?.queued == 0 ? prefill.shard : decode.shard
-            }
-            if doesOtherPrefillAdvance, rank?.queued != 0 { return decode.shard }
-        }
+        let hasRoom = rank.map { $0.held > 0 && $0 != decode.shown.earlier?[call.rank] } == true
+        let rows = [
+            (holder: decode.shard, fits: rank?.queued != 0 && (isDecodeBusy || doesOtherPrefillAdvance)),
+            (holder: prefill.shard, fits: isPrefillBusy),
+            (holder: decode.shard, fits: isDecodeBusy && !hasRoom),
+        ]
+        if let row = rows.first(where: { $0.fits && !overtaken.contains($0.holder) }) { return row.holder }
         // A test that has waited long for room enters the queue of prefill behind later ones.
-        let mayBeBehind = decode.sign == .advances && prefill.shown.signs?.hasQueue == true
-        return prefill.sign == .advances && (mayBeBehind || !overtaken.contains(prefill.shard)) ? prefill.shard : nil
+        return advancing.count == 2 && prefill.shown.signs?.hasQueue == true ? prefill.shard : nil
     }
 
     /// What is known if the test stalls.

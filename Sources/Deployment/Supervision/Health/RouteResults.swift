@@ -34,6 +34,12 @@ struct TestFailure: Hashable, Sendable {
     /// A late test may still pass. An error or a wrong text is final.
     var isFinal: Bool { symptom != .timeout }
     var isGuess: Bool { !isFinal && sign != .stopped }
+
+    /// Whether an engine that did no work is in `advancing`. One that loses the results of its passes did work.
+    fileprivate func hasResumed(_ advancing: [ShardID]) -> Bool {
+        if [.losesOutput, .losesTransfers, .admitsNothing].contains(sign) { return false }
+        return !advancing.allSatisfy(working.contains)
+    }
 }
 
 /// The time from a failed test until the same test passes.
@@ -62,15 +68,12 @@ struct Episode: Hashable, Sendable {
         return !last.leavesQuestions && (isRepeated || isRelapse)
     }
 
-    /// Whether a wait behind the work of these engines ends the episode.
+    /// Whether the episode ends because `call` waits behind the work of the engines in `advancing`.
     fileprivate func isOver(for call: CanaryCall, advancing: [ShardID], hasTokens: Bool) -> Bool {
-        guard !last.isFinal else { return hasTokens && !last.symptom.isWrongText }
-        let isOfOneKind = isPartial || last.sign == .admitsNothing
-        if isOfOneKind, !call.kind.repeats(self.call.kind) { return false }
-        if hasTokens || !isConfirmed { return true }
-        // Passes are no progress for an engine that loses their results, or for a rank that has no part in them.
-        if [.losesOutput, .losesTransfers, .admitsNothing].contains(last.sign) { return false }
-        return !advancing.allSatisfy(last.working.contains)
+        if last.isFinal { return hasTokens && !last.symptom.isWrongText }
+        // Only the same test says something about a stall that hits a part of the requests.
+        if isPartial || last.sign == .admitsNothing, !call.kind.repeats(self.call.kind) { return false }
+        return hasTokens || !isConfirmed || last.hasResumed(advancing)
     }
 }
 
@@ -129,6 +132,7 @@ struct RouteResults: Hashable, Sendable {
     ) {
         if outcome == .refused { episode = nil }
         if episode?.isOver(for: call, advancing: advancing, hasTokens: hasTokens) == true { endEpisode() }
+        if episode?.last.isGuess == true { episode?.last.isProof = false }
         goodAt = now
         self.holder = holder
         note(.saturated, at: now)

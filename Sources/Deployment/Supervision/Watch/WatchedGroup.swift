@@ -147,8 +147,8 @@ public struct WatchedGroup: Sendable {
 
     private func restartForecast(_ view: GroupView, remaining: Duration, at wall: WallTime) -> RestartForecast? {
         guard let finding = health.toldFinding, !verdict.mustEnd,
-            let shortest = view.limit(for: finding, BadPeriod(span: .zero ... .zero), machine.policy.timing),
-            let longest = view.limit(for: finding, nil, machine.policy.timing)
+            let shortest = view.limit(for: finding, provenFor: .zero, machine.policy.timing),
+            let longest = view.limit(for: finding, provenFor: nil, machine.policy.timing)
         else { return nil }
         guard case .failing(_, let period) = health else {
             return RestartForecast(wait: shortest...longest, since: nil)

@@ -42,7 +42,7 @@ import Testing
                 if decision.end != nil {
                     outcome.ended.insert(shard.group.name)
                 }
-                if analysis.report(of: shard, hasPassed: true).delay != nil {
+                if analysis.report(of: shard, hasPassed: true).delay ?? view.health.finding?.work != nil {
                     outcome.hasWaited = true
                 }
             }
@@ -60,7 +60,7 @@ import Testing
     func `a healthy wait ends no group, and is told only if no token comes`(recording: String, told: Set<String>) throws
     {
         let outcome = try replay(recording)
-        #expect((outcome.hasWaited || !told.isEmpty) && outcome.ended == [] && !outcome.hasBadTime)
+        #expect(outcome.hasWaited && outcome.ended == [] && !outcome.hasBadTime)
         #expect(outcome.blamed == told)
     }
 

@@ -69,13 +69,31 @@ private let stalls: [(String, CanaryBench.Condition)] = [
                 && terms ?? 0 <= ([.silent, .frozenDetokenizer(isFull: true)].contains(stall) ? 9 : 3))
     }
 
-    @Test func `the short limit begins when the processes stop working`() {
+    private static let doubts: [@Sendable (inout CanaryBench, _ holds: Bool) -> Void] = [
+        { $0.working = $1 ? "decode-0" : nil }, { $0.hasSnapshots = !$1 }, { $0.hasCounters = !$1 },
+        { $0.engines[1].processWork = $1 ? nil : 0 }, { $0.set("decode-0", $1 ? .silent : .losesRequests) },
+    ]
+
+    @Test(arguments: doubts.indices) func `the short limit begins again after each doubt`(doubt: Int) {
         var bench = serving()
-        bench.working = "decode-0"
-        bench.set("decode-0", .frozen)
-        bench.run(150)
-        bench.working = nil
-        #expect((60...80).contains(bench.secondsUntilEnd() ?? 0))
+        bench.set("decode-0", .losesRequests)
+        #expect(!ends(&bench, within: 40))
+        Self.doubts[doubt](&bench, true)
+        #expect(!ends(&bench, within: 120))
+        Self.doubts[doubt](&bench, false)
+        #expect((55...85).contains(bench.secondsUntilEnd() ?? 0))
+    }
+
+    @Test func `passes do not end the stall of an engine that loses their results, and make its limit long`() {
+        var bench = serving()
+        bench.set("decode-0", .idle)
+        let rounds = (1...9).first { _ in
+            bench.set("prefill-0", .stuckTransfers)
+            if ends(&bench, within: 40) { return true }
+            bench.set("prefill-0", .chunks)
+            return ends(&bench, within: 30)
+        }
+        #expect((5...6).contains(rounds ?? 0) && bench.ending == ["prefill-0"])
     }
 
     @Test func `a path that stays stalled between two working engines ends one of them, at the long limit`() {
