@@ -192,13 +192,13 @@ model_path: /data/glm-5.1-w4a8
 #   load_wait_limit: 15m     # the most that a wait of one load can be, such as that for an engine that may still work
 #   return_limit: 1h         # a fallback with requests ends after ten loads, and at most after this time
 #   return_hold: 60s         # how long a lost node must be back before missing groups start on it; longer if it is lost
-#                            # again; also how long a group must serve after a failure before a change goes on
+#                            # again
 #   unresponsive_after: 60s  # the shortest time for which an engine fails its tests before its group restarts
 #   canary_interval: 10s     # how often a test request checks the answers of each group; or off
 #   backoff_initial: 5s      # the wait before the first restart; each further failure doubles it
 #   backoff_limit: 10m       # the longest wait before a restart
 #   restart_budget: 5        # the fallback runs after so many failures in a row; a deployment that has never served is
 #                            # given up
-#   settle_after: 5m         # how long a group must serve before its earlier failures no longer count, and before a
-#                            # change is good
+#   settle_after: 5m         # how long a group must serve before its earlier failures no longer count; also the
+#                            # time of the trial of a change
 #   plan_grace: 30s          # how long a new leader waits for missing nodes before the first plan

@@ -801,6 +801,7 @@ components:
         at_once: {type: boolean,
                   description: "End the groups now, without a successor and without finishing their requests."}
         no_borrow: {type: boolean, description: "Never stop a group of another role to get nodes for a successor."}
+        no_trial: {type: boolean, description: "Keep a change, also if it fails or is much slower."}
     MembersOrder:
       type: object
       required: [order, node]
@@ -823,6 +824,7 @@ components:
       required: [steps, lowest, final, loads_without_answer, interrupts, serves_at_end, load_seconds, stuck]
       properties:
         steps: {type: array, items: {$ref: "#/components/schemas/Step"}}
+        trials: {type: [array, "null"], items: {$ref: "#/components/schemas/Trial"}}
         lowest: {type: array, items: {$ref: "#/components/schemas/Capacity"},
                  description: "The smallest number of serving groups of each role."}
         final: {type: array, items: {$ref: "#/components/schemas/Capacity"}}
@@ -837,6 +839,16 @@ components:
                           description: "The endpoint that clients use now, if the order sets another one."}
         load_seconds: {type: [number, "null"], description: "The longest last load of the groups that load."}
         stuck: {type: array, items: {type: string}, description: "The groups that stay as they are, for lack of nodes."}
+    Trial:
+      description: These groups must serve for some seconds before the next step.
+      type: object
+      required: [groups, after_steps, seconds, loads, loads_without_answer]
+      properties:
+        groups: {type: array, items: {type: string}}
+        after_steps: {type: integer, description: "The number of steps before it."}
+        seconds: {type: number}
+        loads: {type: integer, description: "The loads of the way back, if these groups fail."}
+        loads_without_answer: {type: integer, description: "The same, one after the other and without an answer."}
     Step:
       type: object
       required: [kind, group, nodes, after_loads]

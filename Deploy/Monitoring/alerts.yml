@@ -68,6 +68,13 @@ groups:
           summary: The wanted deployment of cluster {{ $labels.cluster }} keeps failing, so its fallback stays.
           description: Run `glm-agent why`. Remove the cause, and apply the file again.
 
+      - alert: GlmRolloutHalted
+        expr: max by (cluster) (glm_agent_rollout_halted and on (instance) glm_agent_quorum == 1) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: A change of cluster {{ $labels.cluster }}, or its way back, has stopped.
+          description: The groups that serve stay as they are. Run `glm-agent why`.
+
       - alert: GlmPaused
         expr: max by (cluster) (glm_agent_paused and on (instance) glm_agent_quorum == 1) == 1
         for: 1m

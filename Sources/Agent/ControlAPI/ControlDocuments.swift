@@ -140,6 +140,7 @@ public struct OrderBody: Codable, Sendable {
     public var dryRun: Bool?
     public var atOnce: Bool?
     public var noBorrow: Bool?
+    public var noTrial: Bool?
     /// Whether the order may interrupt the service.
     public var interrupt: Bool?
     /// What the client changes by other means, for `/v1/record`.

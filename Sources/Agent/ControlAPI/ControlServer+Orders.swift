@@ -208,7 +208,8 @@ extension OperatorRequest {
 extension OrderBody {
     /// The orders of a request. There is at least one.
     fileprivate func actions(_ order: String, mayInterrupt: Bool) throws -> [Order] {
-        let strategy = Strategy(isAtOnce: atOnce == true, mayBorrow: noBorrow != true, mayInterrupt: mayInterrupt)
+        var strategy = Strategy(isAtOnce: atOnce == true, mayBorrow: noBorrow != true, mayInterrupt: mayInterrupt)
+        if noTrial == true { strategy.skipsTrial = true }
         let group = group.map { GroupName($0) }
         let nodes = (nodes ?? node.map { [$0] } ?? []).uniqued.map { NodeID($0) }
         switch (order, group) {

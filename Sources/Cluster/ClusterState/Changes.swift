@@ -63,12 +63,10 @@ extension ReplicatedState {
         return hasFormerRole ? instances.filter(\.takesTraffic) : []
     }
 
-    /// The group whose successor loads on the nodes that this group has lent for a change.
+    /// The group for whose change this one has left its nodes, and gets none now.
     public func borrower(from lender: GroupName) -> GroupName? {
-        guard plan?.unplaced(lender) != nil, case .preempted = record(of: lender).lastEnd else {
-            return nil
-        }
-        return workers.first(where: \.isRetired)?.name
+        guard plan?.unplaced(lender) != nil, record(of: lender).lastEnd?.kind == .planChanged else { return nil }
+        return instances.first { $0.role.isEngine && $0.reservesNodes && current(of: $0.name) != nil }?.name
     }
 
     /// The instances that must be gone before a group can start on its nodes.

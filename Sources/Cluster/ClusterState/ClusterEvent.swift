@@ -23,7 +23,7 @@ public struct ClusterEvent: Codable, Hashable, Sendable {
         case retired(InstanceID, EndReason)
         case admitted(InstanceID)
         case ejected(InstanceID, CanaryFinding)
-        case withdrawn(InstanceID)
+        case withdrawn(InstanceID, staysLoaded: Bool? = nil)
         case reinstated(InstanceID)
         case planned(Epoch, [GroupNodes])
         case launched(GroupName, Generation, after: EndReason?)
@@ -196,7 +196,7 @@ public struct ClusterEvent: Codable, Hashable, Sendable {
             .ended(let group, let generation, _), .diagnosed(let group, let generation, _),
             .ready(let group, let generation, _, _), .settled(let group, let generation):
             (group, generation)
-        case .retired(let id, _), .admitted(let id), .withdrawn(let id), .reinstated(let id),
+        case .retired(let id, _), .admitted(let id), .withdrawn(let id, _), .reinstated(let id),
             .ejected(let id, _),
             .undone(_, _, let id, _), .gaveUp(let id, _, _):
             (id.group, id.generation)

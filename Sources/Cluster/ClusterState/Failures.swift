@@ -15,47 +15,22 @@ extension ReplicatedState {
         let suspects = ends.evidence.last.map { suspicion(at: $0.time).suspects } ?? []
         return ends.rule(
             on: plan?.group(group)?.nodes ?? [], suspects: suspects, budget: timing.restartBudget,
-            mayGiveUp: mayGiveUp(group))
+            mayGiveUp: !isLaunchProven(of: group))
     }
 
     /// Whether a launch of the group has failed under the revision in force, and none has served steadily since.
     func hasFailed(_ group: GroupName) -> Bool { record(of: group).ends.hasFailure(ofRevision: revision) }
 
-    /// Whether a new revision has failed to replace an instance. Its own service says nothing about those failures.
-    func hasFailedSuccessor(_ old: Instance) -> Bool { old.revision != revision && hasFailed(old.name) }
-
-    func haveSuccessorsUsedBudget(_ old: Instance) -> Bool {
-        hasFailedSuccessor(old) && record(of: old.name).failures >= timing.restartBudget
+    /// Whether a later generation has failed to replace an instance that must still go. Its own service says nothing
+    /// about that. A router also goes for reasons that the state does not show.
+    func hasFailedSuccessor(_ old: Instance) -> Bool {
+        guard let failure = record(of: old.name).lastFailure, failure.generation > old.generation else { return false }
+        return old.role == .router || change(of: old) != nil
     }
 
-    /// Only two things are ever given up: a launch that has never served, and the order to replace an instance that
-    /// still serves.
-    func mayGiveUp(_ group: GroupName) -> Bool {
-        if let old = servingPredecessor(of: group), isOptional(old) { return true }
-        return !isLaunchProven(of: group)
-    }
-
-    /// Whether a retired instance may stay if its successor cannot start.
-    func isOptional(_ old: Instance) -> Bool {
-        targetsOfOrder(retiring: old).allSatisfy { target in
-            switch (target.retirement ?? change(of: target))?.reason {
-            case .restarted, .drained: cordonedRank(of: target.assignment, .force) == nil
-            default: false
-            }
-        }
-    }
-
-    /// The instances whose orders fail with the successor of `old`. At the limit of MemFabric, decode needs prefill.
-    func targetsOfOrder(retiring old: Instance) -> [Instance] {
-        guard case .decodeRankLimit = old.retirement?.reason, !isDecodeDown else { return [old] }
-        let peerMayHelp = plannedPeers(of: old.name).contains { !record(of: $0.name).isFailing }
-        let isForOrders = !outdatedDecodes.isEmpty && outdatedDecodes.allSatisfy { $0.revision == revision }
-        return isForOrders && !peerMayHelp ? outdatedDecodes : [old]
-    }
-
-    /// The other groups of the same role that are wanted, and have nodes.
-    func plannedPeers(of name: GroupName) -> [Assignment] {
-        (plan?.groups ?? []).filter { $0.role == name.role && $0.name != name && isWanted($0.name) }
+    /// Whether the successor of a retired instance has failed, or has lost a node.
+    func hasLostSuccessor(_ old: Instance) -> Bool {
+        record(of: old.name).failureOfLatest.map { $0.generation > old.generation } == true
     }
 
     public func suspicion(at time: LogTime) -> Suspicion {
@@ -96,15 +71,22 @@ extension ReplicatedState {
         guard hadRequests || old.revision == revision else { return }
         var end = End(.failure, revision: old.revision, at: time)
         end.isFailedStart = !hadRequests || awaitsFirstAnswer(old)
-        end.isOnTrial = judgesChange(old)
         if old.role.isEngine { end.evidence = NodeEvidence(cause, on: old.nodes, isStart: !hadRequests, at: time) }
         changeEnds(of: old.name, at: time) { $0.add(end) }
     }
 
-    /// Whether a group gets no requests for a fault that its list of ends may not show.
-    func isDownByFault(_ group: Assignment) -> Bool {
-        if let current = current(of: group.name) { return current.isEjected }
-        return taints.contains { $0.isProof && group.rank(of: $0.node) != nil }
+    /// Notes which groups are down for a fault, beside one of their role that serves.
+    mutating func noteGroupsThatAreDown() {
+        let down = groups.filter { record in
+            let current = current(of: record.name)
+            let isUnfit = taints.contains { $0.isProof && plan?.group(record.name)?.rank(of: $0.node) != nil }
+            let faults = [record.wasDown, record.ends.isUnrecovered, isUnfit, current?.isEjected == true]
+            return current?.takesTraffic != true && faults.contains(true)
+        }.map(\.name)
+        let servedRoles = instances.filter { $0.takesTraffic && !down.contains($0.name) }.map { $0.name.role }
+        for index in groups.indices {
+            groups[index].wasDown = down.contains(groups[index].name) && servedRoles.contains(groups[index].name.role)
+        }
     }
 
     /// The group cannot work, and one of these nodes may be the reason.
@@ -124,7 +106,10 @@ extension ReplicatedState {
     /// An instance has served long enough. Its failures no longer count, and its nodes are no longer suspects.
     public mutating func settle(_ id: InstanceID, _ stamp: Stamp) {
         guard let steady = instance(id) else { return }
-        update(id.group) { $0.ends.settle() }
+        update(id.group) {
+            $0.ends.settle()
+            $0.wasDown = false
+        }
         if steady.role.isEngine {
             for index in groups.indices { groups[index].ends.ruleOut(steady.nodes) }
             taints.removeAll { $0.endsWithService(at: stamp.time) && steady.has($0.node) }

@@ -17,6 +17,8 @@ public struct GroupRecord: Hashable, Sendable {
     public var isStoppedByOperator = false
     /// Whether no launch follows until an operator acts or a node comes. See ``RestartRule``.
     public var isGivenUp = false
+    /// Whether it was down at the last change, and has not served steadily since. It holds no change.
+    public var wasDown = false
     public var ends = EndHistory()
     /// The latest failure or node loss.
     public var lastFailure: GroupFailure?
@@ -57,10 +59,9 @@ public struct GroupRecord: Hashable, Sendable {
     }
 
     public var failures: Int { ends.failures }
-    public var failedBeforeChange: Bool { ends.failedBeforeChange }
 
     /// Whether it fails for reasons of its own, so that no change waits for it.
-    public var isFailing: Bool { failedBeforeChange || failures > 1 }
+    public var isFailing: Bool { wasDown || failures > 1 }
 
     /// Forgets the failures, so that the group starts at once.
     mutating func revive() {

@@ -13,8 +13,8 @@
 // when it passes them, or it ends.
 //
 // A serving instance *retires* when its turn in a rollout has come. It keeps its stage, but its group launches a
-// successor. If the successor fails or the order is taken back, the instance is reinstated. Lifecycle.swift makes these
-// transitions.
+// successor. During a trial, it waits as a *standby* between `serving` and `withdrawn`. If the successor fails or the
+// order is taken back, the instance is reinstated. Lifecycle.swift makes these transitions.
 
 public import Base
 public import Planning
@@ -48,6 +48,8 @@ public enum Stage: Hashable, Sendable {
     case serving
     /// It has failed these tests, and gets no requests until it passes.
     case ejected(CanaryFinding)
+    /// It stays loaded while its successor is on trial, and gets no requests.
+    case standby
     /// The routers must drop it.
     case withdrawn
     /// It finishes its requests, and then ends.
@@ -104,7 +106,7 @@ public struct Instance: Hashable, Sendable {
     public var endReason: EndReason? {
         switch stage {
         case .draining(let reason), .ended(let reason): reason
-        case .loading, .testing, .serving, .ejected, .withdrawn: nil
+        case .loading, .testing, .serving, .ejected, .standby, .withdrawn: nil
         }
     }
 
@@ -122,6 +124,8 @@ public struct Instance: Hashable, Sendable {
     public var takesTraffic: Bool { stage == .serving }
     /// Whether it gets requests as soon as it answers.
     public var isAdmitted: Bool { stage == .serving || stage == .loading(needsTest: false) }
+    /// Whether it has retired, and keeps its nodes from other groups.
+    var reservesNodes: Bool { stage == .standby || isRetired && takesTraffic }
     /// Whether it gets requests only after a test.
     public var isPending: Bool { stage == .testing || stage == .loading(needsTest: true) }
 

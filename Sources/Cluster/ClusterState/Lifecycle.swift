@@ -158,32 +158,43 @@ extension ReplicatedState {
         note(stamp, .retired(id, replacement.reason))
     }
 
-    mutating func withdraw(_ id: InstanceID, _ stamp: Stamp) {
-        update(id) { $0.enter(.withdrawn, stamp) }
-        note(stamp, .withdrawn(id))
+    mutating func withdraw(_ id: InstanceID, asStandby: Bool = false, _ stamp: Stamp) {
+        update(id) { $0.enter(asStandby ? .standby : .withdrawn, stamp) }
+        note(stamp, .withdrawn(id, staysLoaded: asStandby ? true : nil))
     }
 
-    /// A retired instance stands for its group again, and its successor ends.
+    /// Admits `ready`, and takes the requests in the same step from the workers that cannot pair with them. A cluster
+    /// that serves does so only if each role still has a group.
+    mutating func switchTraffic(to ready: [Instance], _ stamp: Stamp, keepsLoaded: (Instance) -> Bool = { _ in false })
+    {
+        let conflicts = workers.filter { old in ready.contains { !canPair($0, old) } }
+        guard (ready + workers.filter { !conflicts.contains($0) }).canServe || !isServing else { return }
+        for new in ready { admit(new.id, stamp) }
+        for old in conflicts {
+            if old.isCurrent, old.revision == revision, change(of: old) == nil {
+                // It is still wanted, and gets the requests again after a test.
+                update(old.id) { $0.enter(.testing, stamp) }
+                note(stamp, .withdrawn(old.id, staysLoaded: true))
+            } else {
+                retire(old.id, for: change(of: old) ?? Replacement(.deploymentChanged), stamp)
+                withdraw(old.id, asStandby: keepsLoaded(old), stamp)
+            }
+        }
+    }
+
+    /// A retired instance stands for its group again. Its successor ends, or retires if it has requests.
     mutating func reinstate(_ old: Instance, _ stamp: Stamp) {
-        let record = record(of: old.name)
-        if let successor = instance(record.id), !successor.isRetired {
-            if successor.isRunning {
+        if hasLostSuccessor(old) { cancelOrders(for: old, at: stamp.time) }
+        if let successor = latest(of: old.name), !successor.isRetired {
+            if successor.isRunning, !successor.takesTraffic {
                 note(stamp, .ended(old.name, successor.generation, EndCause(.planChanged)))
             }
             update(successor.id) {
-                $0.stage = .ended(.planChanged)
+                if !$0.takesTraffic { $0.stage = .ended(.planChanged) }
                 $0.retirement = Replacement(.planChanged)
             }
         }
         update(old.id) { $0.retirement = nil }
-        // The `restart` or `drain` is cancelled. Otherwise the same successor would be tried again and again.
-        for target in targetsOfOrder(retiring: old) where record.isGivenUp {
-            update(target.id) { $0.restartOrder = nil }
-            for node in target.nodes where cordon(of: node) == .drain {
-                taint(node, .order(.cordon, Strategy()), at: stamp.time)
-            }
-        }
-        if !hasFailedSuccessor(old) { update(old.name) { $0.ends.forgive() } }
         update(old.name) {
             $0.isGivenUp = false
             $0.generation = old.generation
@@ -192,6 +203,17 @@ extension ReplicatedState {
         }
         restartHistory.withdraw(old.name, since: old.generation)
         note(stamp, .reinstated(old.id))
+    }
+
+    /// Ends the `restart` or the `drain` for which an instance has retired. Prefill may have retired for decode.
+    private mutating func cancelOrders(for old: Instance, at time: LogTime) {
+        let isForDecode = if case .decodeRankLimit = old.retirement?.reason { true } else { false }
+        for target in isForDecode ? outdatedDecodes : [old] {
+            update(target.id) { $0.restartOrder = nil }
+            for node in target.nodes where cordon(of: node) == .drain {
+                taint(node, .order(.cordon, Strategy()), at: time)
+            }
+        }
     }
 
     /// No process of a retired instance is left. Its row stays as long as it stands for its group.

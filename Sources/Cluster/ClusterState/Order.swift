@@ -36,6 +36,8 @@ public struct Strategy: Codable, Hashable, Sendable {
     public var mayBorrow: Bool
     /// Whether the last group of a role may end before its successor serves, if there is no other way.
     public var mayInterrupt: Bool
+    /// True if a change has no trial, and so no standby and no rollback.
+    public var skipsTrial: Bool?
 
     public init(isAtOnce: Bool = false, mayBorrow: Bool = true, mayInterrupt: Bool = true) {
         self.isAtOnce = isAtOnce

@@ -103,10 +103,11 @@ extension ReplicatedState {
     }
 
     /// The same deployment with another strategy is a new order until the rollout is over. After that, only
-    /// `--at-once` makes it a new order.
+    /// `--at-once` makes it a new order, or `--no-trial` during a trial.
     private func isDeployed(_ new: Deployment, with wanted: Strategy) -> Bool {
-        guard new == deployment else { return false }
+        guard new == deployment, !isRolledBack else { return false }
         if wanted == strategy { return true }
+        if wanted.skipsTrial == true, hasTrial { return false }
         return isRolledOut && !wanted.isAtOnce
     }
 
@@ -118,6 +119,6 @@ extension ReplicatedState {
     }
 
     private func deploying(_ new: Deployment?) -> OrderConsequence {
-        .deploy(revision: new == deployment ? revision : revision + 1)
+        .deploy(revision: new == deployment && !isRolledBack ? revision : revision + 1)
     }
 }

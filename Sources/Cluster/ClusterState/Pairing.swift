@@ -162,14 +162,15 @@ extension ReplicatedState {
         }
     }
 
-    /// Whether a decode group with nodes has no instance that serves, not even a predecessor.
-    var isDecodeDown: Bool {
-        let serving = workers.map(\.name)
-        return (plan?.groups ?? []).contains { $0.role == .decode && isWanted($0.name) && !serving.contains($0.name) }
-    }
-
     /// The decode instances that still serve, and must be replaced.
     var outdatedDecodes: [Instance] { workers.filter { $0.role == .decode && ($0.isRetired || change(of: $0) != nil) } }
+
+    /// Whether a decode group with nodes must be replaced, or does not serve.
+    var needsNewDecode: Bool {
+        let serving = workers.map(\.name)
+        let decodes = (plan?.groups ?? []).filter { $0.role == .decode && isWanted($0.name) }
+        return !outdatedDecodes.isEmpty || decodes.contains { !serving.contains($0.name) }
+    }
 
     /// The prefill groups can stay if the decode instance that they must not meet was given up.
     mutating func forgetRankLimits() {
@@ -186,8 +187,7 @@ extension ReplicatedState {
         let rules = instances.compactMap { $0.isRunning ? $0.pairing.rule : nil }
         guard rules.isEmpty else { return rules.contains(where: \.sharesStore) }
         let launches = instances.filter { $0.assignment.store != nil && $0.role.isEngine }
-        let never = LogTime(stored: WallTime(millisecondsSinceEpoch: .min))
-        let lastLaunch = launches.max { ($0.stageSince ?? never) < ($1.stageSince ?? never) }
+        let lastLaunch = launches.max { $0.stageSince ?? .never < $1.stageSince ?? .never }
         return lastLaunch?.pairing.rule?.sharesStore ?? true
     }
 

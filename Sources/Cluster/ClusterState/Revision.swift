@@ -1,7 +1,7 @@
 // Each change of the deployment is a revision. The file of the first leader seeds revision 1. After that, only an
 // operator or a rollback changes what is *wanted*. A fallback and the return from it are revisions too, but they stand
-// for the wanted one. A revision is *proven* when all its roles have given a right answer, and *good* when they have
-// done so for `settle_after`. The state keeps the newest revisions, and every revision that a group still runs.
+// for the wanted one. A revision is *proven* when all its roles have given a right answer, and *good* when its trial is
+// over too. The state keeps the newest revisions, and every revision that a group still runs.
 
 public import Base
 import CBOR
@@ -72,16 +72,7 @@ extension ReplicatedState {
     /// one.
     public var lastGood: Revision? {
         if let good = revisions.last(where: { $0.isGood && !isFallback($0) }) { return good }
-        guard let wanted = wantedRevision else { return nil }
-        var served = revisions.filter {
-            $0.isProven && $0.number < wanted.number && !isFallback($0)
-        }
-        if case .undo = wanted.author {
-            // `wanted` is a rollback itself. A second rollback to the same deployment would change nothing.
-            served.removeAll {
-                $0.deployment.keepingKey(of: wanted.deployment) == wanted.deployment
-            }
-        }
+        let served = revisions.filter { $0.isProven && $0.number < wantedRevision?.number ?? 0 && !isFallback($0) }
         return served.last { $0.rightAnswers != nil } ?? served.last
     }
 
@@ -139,6 +130,9 @@ extension ReplicatedState {
         let numbers = running.map(\.revision) + neededRevisions + [before?.number ?? 0]
         return revisions.filter { numbers.contains($0.number) }.map(\.deployment).uniqued
     }
+
+    /// Whether the revision in force has taken a change back, and no operator has applied a file since.
+    public var isRolledBack: Bool { if case .undo = revisions.last?.author { true } else { false } }
 
     /// Whether the cluster has rolled this revision back.
     public func hasFailed(_ revision: Revision) -> Bool {
@@ -200,7 +194,7 @@ extension ReplicatedState {
 
     mutating func deploy(_ new: Deployment, _ wanted: Strategy, _ stamp: Stamp) -> OrderRefusal? {
         if wanted.isAtOnce { hurry { _ in true } }
-        guard new != deployment else {
+        guard new != deployment || isRolledBack else {
             // An operator who does not want to wait may change the remaining groups with another strategy.
             guard holds(.apply(new, wanted)) == nil else { return .redundant }
             revisions[revisions.count - 1].strategy = wanted
@@ -214,10 +208,7 @@ extension ReplicatedState {
         let keepsStrategy = changesOnlyPolicy && !isRolledOut && !wanted.isAtOnce
         let fallback = keepsFallback(new) ? deployment?.profile : nil
         let givenUp = self.fallback.givenUp
-        for group in plan?.groups ?? [] where isDownByFault(group) {
-            recordObstacle(to: group.name, among: [], at: stamp.time)
-        }
-        for index in groups.indices { groups[index].ends.noteChange() }
+        noteGroupsThatAreDown()
         add(new, by: .order(stamp.askedBy), keepsStrategy ? strategy : wanted, stamp)
         forgetStops(outside: new)
         reviveAll()

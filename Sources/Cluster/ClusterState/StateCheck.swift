@@ -55,7 +55,8 @@ extension ReplicatedState {
             "an instance keeps its nodes": before.assignment.ranks == instance.assignment.ranks,
             "its revision is kept": !instance.isRunning || revisions.contains { $0.number == instance.revision },
             "only a loaded instance gets requests": !instance.takesTraffic || instance.hasLoaded,
-            "only a retired instance is withdrawn": instance.stage != .withdrawn || instance.isRetired,
+            "only a retired instance is withdrawn": ![.standby, .withdrawn].contains(instance.stage)
+                || instance.isRetired,
         ]
     }
 }

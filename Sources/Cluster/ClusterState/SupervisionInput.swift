@@ -41,6 +41,7 @@ extension ReplicatedState {
         // A changed engine gets requests before its test if nothing else serves. It must pass all the same.
         let lacksTest = engine.isTestable && instance.role.isEngine && !instance.hasPassed
         let isUntried = lacksTest && isOnTrial(instance.assignment)
+        if instance.isPending, hasChange(instance) { engine.isOnTrial = true }
         engine.awaitsTest = instance.isPending || instance.isEjected || isUntried
         return engine
     }

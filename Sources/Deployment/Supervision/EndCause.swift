@@ -10,8 +10,9 @@ public indirect enum EndReason: Codable, Hashable, Sendable {
     /// A rank ended, lost a scheduler, does not answer or is blocked. `silentRank`: the rank that does not answer
     /// because of it. `absent`: ranks whose agents are unreachable, but which are not the cause.
     case rankFailed(RankProblem, silentRank: RankProblem? = nil, absent: [AbsentRank] = [])
-    /// No rank made progress for this time. The rank has blocked processes, or else the least progress.
-    case loadStalled(RankPlace, LoadingProgress?, BlockedProcesses?, for: Duration)
+    /// No rank made progress for this time. The rank has blocked processes, or else the least progress. With
+    /// `isOfChange`, a change has waited for the group, and has missed its deadline.
+    case loadStalled(RankPlace, LoadingProgress?, BlockedProcesses?, for: Duration, isOfChange: Bool? = nil)
     /// Test requests failed. The rank is the one with blocked processes, or else rank 0.
     case canaryFailed(RankPlace, CanaryFinding)
     /// The rank that was seen to fail only reports that another one failed before it, and this one is absent.
@@ -90,7 +91,7 @@ public indirect enum EndReason: Codable, Hashable, Sendable {
     public var place: RankPlace? {
         switch self {
         case .rankFailed(let problem, _, _): problem.place
-        case .loadStalled(let place, _, _, _), .canaryFailed(let place, _), .accused(let place, _),
+        case .loadStalled(let place, _, _, _, _), .canaryFailed(let place, _), .accused(let place, _),
             .nodeLost(let place, _, _, _), .failedAfterLoss(let place, _), .forcedOut(let place),
             .revoked(let place):
             place

@@ -21,13 +21,11 @@ public struct End: Codable, Hashable, Sendable {
     public let time: LogTime
     /// Whether the generation has ended before it got requests, or before any right answer of its launch.
     public var isFailedStart = false
-    /// Whether the change on trial may have caused it.
-    public var isOnTrial = false
     /// Nil if it says nothing about nodes. That is so for routers and stores, because their starts cost no load.
     public var evidence: NodeEvidence?
     public var recovery = Recovery.pending
-    /// Whether an operator has changed the deployment since.
-    public var isBeforeChange = false
+    /// An agent of 2.2.0 demands these two fields. It counts no end with `isBeforeChange`.
+    fileprivate var isOnTrial = false, isBeforeChange = false
     /// It also stands for the failures before it that the list has dropped.
     public var count = 1
 
@@ -60,23 +58,11 @@ public struct EndHistory: Codable, Hashable, Sendable {
     /// The failed starts since the group last served.
     public var failedStarts: Int { count { $0.isOpenFailure && $0.isFailedStart && $0.recovery == .pending } }
 
-    /// The `failures` that the change on trial may have caused.
-    public var trialFailures: Int { count { $0.isOpenFailure && $0.isOnTrial } }
-
     /// How many of the last `failures` in a row were failed tests. Those with a fault of the group do not count.
     public var failedTests: Int {
         let newestFirst = all.filter(\.isOpenFailure).reversed().map(\.evidence)
         return newestFirst.prefix { $0?.isTest == true }.count { $0?.isOwnFault != true }
     }
-
-    /// Whether the group was down or kept failing when the deployment changed, and has not served steadily since.
-    public var failedBeforeChange: Bool {
-        let wasDown = all.contains { $0.isBeforeChange && $0.recovery == .pending }
-        return wasDown || count { $0.isBeforeChange && $0.cause == .failure } > 1
-    }
-
-    /// Whether the logs of the last of the `failures` show that the engine cannot start on one of its nodes.
-    public var needsOtherNode: Bool { all.last(where: \.isOpenFailure)?.evidence?.outlook == .needsOtherNode }
 
     /// The recent `failures` on exactly these nodes.
     public func failures(on nodes: [NodeID]) -> Int {
@@ -87,8 +73,8 @@ public struct EndHistory: Codable, Hashable, Sendable {
         all.contains { $0.isOpenFailure && $0.revision == number }
     }
 
-    /// Whether steady service would change a count.
-    public var isUnsettled: Bool { all.contains { $0.isOpenFailure || $0.isBeforeChange } }
+    /// Whether the group has not got requests since an end, or has not served steadily since a failure.
+    public var isUnrecovered: Bool { all.contains { $0.isOpenFailure || $0.recovery == .pending } }
 
     public var evidence: [NodeEvidence] { all.compactMap(\.evidence).suffix(Self.evidenceLimit) }
 
@@ -99,49 +85,28 @@ public struct EndHistory: Codable, Hashable, Sendable {
         if end.cause == .failure, !end.isFailedStart { noteService() }
         all.append(end)
         guard all.count > Self.limit else { return }
-        // The two newest ends from before a change decide `failedBeforeChange`.
-        let kept =
-            all.indices.filter { all[$0].isBeforeChange }.suffix(2)
-            + all.indices.filter { all[$0].isOpenFailure }.suffix(1)
-        let dropped = all.remove(at: all.indices.first { !kept.contains($0) } ?? 0)
+        let kept = all.lastIndex(where: \.isOpenFailure)
+        let dropped = all.remove(at: kept == 0 ? 1 : 0)
         if dropped.isOpenFailure, let next = all.firstIndex(where: \.isOpenFailure) { all[next].count += dropped.count }
     }
 
     /// A generation has got requests.
     public mutating func noteService() {
-        for index in all.indices where all[index].recovery == .pending && !all[index].isBeforeChange {
+        for index in all.indices where all[index].recovery == .pending {
             all[index].recovery = .served
         }
     }
 
     /// A generation has served steadily. The evidence stays, because a node may crash its engine only now and then.
     public mutating func settle() {
-        all.removeAll(where: \.isBeforeChange)
         for index in all.indices { all[index].recovery = .steady }
     }
 
-    /// An operator has changed the deployment. The ends now show only whether the group was failing.
-    public mutating func noteChange() {
-        all.removeAll { $0.recovery == .steady || ($0.recovery == .served && $0.cause != .failure) }
-        for index in all.indices {
-            all[index].isBeforeChange = true
-            all[index].evidence = nil
-        }
-    }
-
-    /// Forgets the ends since the last change.
-    public mutating func forgive() { all.removeAll { !$0.isBeforeChange } }
+    public mutating func forgive() { all = [] }
 
     /// An engine has served steadily on these nodes. So they have not caused the failures that name no node.
     public mutating func ruleOut(_ nodes: [NodeID]) {
         for index in all.indices { all[index].evidence?.possibleNodes?.removeAll(where: nodes.contains) }
-    }
-
-    /// The change on trial has not caused the failures near this time. Failed tests still count.
-    public mutating func excuseFailures(within margin: Duration, of time: LogTime) {
-        for index in all.indices where all[index].evidence?.isTest != true {
-            if max(all[index].time - time, time - all[index].time) < margin { all[index].isOnTrial = false }
-        }
     }
 
     /// Gives the newest end another cause, if it is the failure `old`.

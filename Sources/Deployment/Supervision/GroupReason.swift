@@ -67,9 +67,9 @@ public enum GroupWait: Codable, Hashable, Sendable {
     /// In a rollout, this other group must change first, or serve again.
     case turn(of: GroupName)
     case service(of: GroupName)
-    /// This group has failed in the rollout. It serves again, but not yet for long.
+    /// This group is on trial, or has failed in a rollout without one.
     case steadiness(of: GroupName)
-    /// The successor of this group loads on its nodes.
+    /// The change of this group needs its nodes, for a successor or for a standby.
     case lent(to: GroupName)
     /// The change would interrupt the service, and the operator has not accepted that.
     case interruption

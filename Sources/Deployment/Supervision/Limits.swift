@@ -18,8 +18,6 @@ public struct Limits: Hashable, Sendable {
 
     /// A node is silent. Then its group ends, and its rank moves.
     public var patience: Duration { max(timing.stableView, quarterLoad) }
-    /// A node is out of reach. Then it no longer explains the failures of other ranks and groups.
-    public var consequences: Duration { patience * 2 }
     /// An engine hangs, and nothing in it works. Then it ends.
     public var hang: Duration { max(timing.unresponsiveAfter, quarterLoad) }
     /// An engine gives no token, and may still work. Then it ends.
@@ -39,8 +37,8 @@ public struct Limits: Hashable, Sendable {
 
     /// An ejected group is slow. Then it ends.
     public var slowness: Duration { max(timing.unresponsiveAfter, timing.settleAfter) }
-    /// A change has not failed in its trial. Then it is good.
-    public var trial: Duration { timing.settleAfter * 3 }
+    /// A change is not good, and nothing loads or drains for it. Then it is taken back.
+    public var trial: Duration { timing.settleAfter * 2 + timing.obstacleLimit }
     /// The processes of an ended generation stay. Then their node is left. Rank 0 and the other ranks get `stopGrace`
     /// one after the other.
     public var exit: Duration { max(timing.unresponsiveAfter, timing.stopGrace * 2 + .seconds(20)) }
@@ -112,13 +110,13 @@ extension Limits {
         case .absentRank: .after(patience, then: .proceed)
         case .firstReport, .staleReport: .after(exit, then: .proceed)
         case .decodeTimeout(let time): .after(time, then: .proceed)
-        case .steadiness: .after(timing.returnHold, then: .proceed)
         case .router: .after(timing.obstacleLimit, then: .proceed)
         case .gateFinding: .after(gate, then: .replaceLaunch)
         case .interruption, .spare, .unplaced, .store(_, isStopped: true, _), .lostLaunch(_, _, .startOrder):
             .needsOperator
         case .lostLaunch(_, _, .holders): .after(Self.adoption, then: .proceed)
-        case .examination, .admission, .store, .storeSharer, .role, .turn, .service, .lent, .lostLaunch: .inherited
+        case .examination, .admission, .store, .storeSharer, .role, .turn, .service, .steadiness, .lent, .lostLaunch:
+            .inherited
         }
     }
 }

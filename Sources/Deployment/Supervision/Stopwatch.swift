@@ -26,7 +26,7 @@ public struct TimedWait: Codable, Hashable, Sendable {
         case blocked, blamed
         /// A node has not reported the end of a generation.
         case report
-        /// A change on trial has served with all its groups.
+        /// A change on trial has no load and no drain.
         case trial
         case firstPlan
         /// No agent reports a holder of the floating address.

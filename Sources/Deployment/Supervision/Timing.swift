@@ -29,8 +29,7 @@ public struct Timing: Hashable, Sendable {
     public var settleAfter: Duration = .seconds(300)
     /// How long a new leader waits for absent nodes that the plan needs. After this time it plans without them.
     public var planGrace: Duration = .seconds(30)
-    /// How long a node that was lost must be back before it gets a rank that the service can do without. A group must
-    /// serve as long after a failure before a rollout goes on.
+    /// How long a node that was lost must be back before it gets a rank that the service can do without.
     /// It is also the shortest wait before an idle fallback ends.
     public var returnHold: Duration = .seconds(60)
     /// The upper limits of the waits that grow with a measured load: a quarter of a load, one load, and ten loads.

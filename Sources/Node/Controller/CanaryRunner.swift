@@ -73,7 +73,7 @@ struct CanaryRunner: Sendable {
 
     /// Nil if the instance is not tested: it does not serve yet, or its end is being decided for another reason.
     private mutating func engine(_ instance: Instance, _ reader: ReportReading) -> CanaryEngine? {
-        guard instance.hasLoaded, instance.stage != .withdrawn, instance.role != .store else {
+        guard instance.hasLoaded, ![.standby, .withdrawn].contains(instance.stage), instance.role != .store else {
             return nil
         }
         let state = reader.state

@@ -57,7 +57,9 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var notes: [Note] = []
     /// The rollout under way. Nil if everything runs as ordered.
     public var rollout: Rollout?
-    /// The last change, if the cluster has rolled it back.
+    /// Nil unless a change is on trial.
+    public var trial: Trial?
+    /// The last change, if the cluster has rolled it back and no file was applied since.
     public var undone: RolledBackChange?
     /// Nil unless `glm-agent maintain` runs, or has stopped early.
     public var maintenance: Maintenance?
@@ -169,6 +171,16 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var generation: UInt64
         public var nodes: [String]
         public var state: State
+        /// True if it stays loaded through a trial. Its state is `finishing` then, because 2.2.0 reads no other one.
+        public var isStandby: Bool?
+    }
+
+    /// A change that the cluster takes back at its first failure.
+    public struct Trial: Codable, Hashable, Sendable {
+        public var revision, returnsTo: UInt64
+        /// The groups that serve with the change, and must do so until `until` before the others follow.
+        public var groups: [String]
+        public var until: WallTime?
     }
 
     /// A revision that has failed before it was good.

@@ -72,7 +72,7 @@ extension StatusReport {
             tests: tests?.result,
             unverified: answers == .yes && latest?.isPending == false && !waitsBehindUsers(tests)
                 ? tests?.doubt(about: name.name) : nil, delay: tests?.delay, stalls: summary(of: record)?.tests?.stalls,
-            failedBeforeChange: record.failedBeforeChange,
+            failedBeforeChange: record.wasDown,
             nextStep: nextStep(of: record))
     }
 

@@ -19,6 +19,9 @@ struct RolloutProgress: Hashable {
         case nodes(GroupName, GroupWait)
         /// This group has failed for good, so the rollout needs an operator.
         case failure(GroupName, EndReason)
+        /// This group has failed in a rollout without a trial, so no other group changes.
+        case recovery(GroupName, EndReason?)
+        case trial(of: GroupName)
     }
 
     let profile: String
@@ -39,7 +42,7 @@ extension StatusReport {
             $0.isRetired
                 || $0.isRunning
                     && ($0.revision != state.revision
-                        || $0.isPending && !state.record(of: $0.name).failedBeforeChange
+                        || $0.isPending && !state.record(of: $0.name).wasDown
                         || state.change(of: $0) != nil)
         }.map(\.name)
         let pending = (plan.names + changing).uniqued.filter(changing.contains)
@@ -57,9 +60,14 @@ extension StatusReport {
                 && (pending.contains(name) || held.contains { $0.wait == .service(of: name) })
                 && !(blocked != nil && awaitsPartner(name))
         }.map(wait(for:))
+        let steadiness = held.lazy.compactMap { _, wait -> RolloutProgress.Wait? in
+            guard case .steadiness(let group) = wait else { return nil }
+            return state.hasTrial
+                ? .trial(of: group) : .recovery(group, state.record(of: group).lastFailure?.cause.reason)
+        }
         return RolloutProgress(
             profile: deployment.profile.name, pending: pending,
-            wait: gateWait(among: pending) ?? down.first(where: \.needsOperator) ?? down.first
+            wait: gateWait(among: pending) ?? down.first(where: \.needsOperator) ?? steadiness.first ?? down.first
                 ?? (isHandoverDue ? nil : blocked.map { .nodes($0.group, $0.wait) }),
             predecessors: state.retired.map { ClusterStatus.Predecessor($0) })
     }
@@ -75,6 +83,16 @@ extension StatusReport {
         } && new.role != .mixed
     }
 
+    var trial: ClusterStatus.Trial? {
+        guard state.hasTrial, let wanted = state.wantedRevision, let good = state.lastGood else { return nil }
+        let serving = state.firstWithChange.filter(\.takesTraffic)
+        let ends = serving.map { (group: $0.name.name, time: ($0.stageSince ?? stamp.time) + timing.settleAfter) }
+        let open = ends.filter { $0.time > stamp.time }
+        return ClusterStatus.Trial(
+            revision: wanted.number, returnsTo: good.number, groups: open.map(\.group),
+            until: open.map(\.time).max().map { state.wallTime(of: $0).second })
+    }
+
     /// Nil unless the wanted revision has rolled back a change.
     var undone: ClusterStatus.RolledBackChange? {
         guard case .undo(let revision, let id, let reason) = state.wantedRevision?.author else {
@@ -82,7 +100,7 @@ extension StatusReport {
         }
         return ClusterStatus.RolledBackChange(
             revision: revision, group: id.group.name, generation: id.generation.value,
-            why: reason.text, failure: failure(of: id))
+            why: reason.textWithNode, failure: failure(of: id))
     }
 
     /// Nil if the group has failed again since.
@@ -155,8 +173,8 @@ extension RolloutProgress {
 extension RolloutProgress.Wait {
     var needsOperator: Bool {
         switch self {
-        case .failure, .nodes: true
-        case .gate, .service: false
+        case .failure, .recovery, .nodes: true
+        case .gate, .service, .trial: false
         }
     }
 }
@@ -166,9 +184,10 @@ extension ClusterStatus.Predecessor {
         let state: State =
             switch old.stage {
             case .serving: .serving
-            case .ejected, .withdrawn, .draining: .finishing
+            case .ejected, .standby, .withdrawn, .draining: .finishing
             case .loading, .testing, .ended: .stopping
             }
         self.init(group: old.name.name, generation: old.generation.value, nodes: old.nodes.map(\.name), state: state)
+        if old.stage == .standby { isStandby = true }
     }
 }

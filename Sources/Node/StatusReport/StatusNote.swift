@@ -32,7 +32,7 @@ enum StatusNote: Hashable {
     /// These nodes have missed a change of the API key, or of these settings.
     case otherKey([NodeID])
     case otherSettings([String], on: [NodeID])
-    case trial(revision: UInt64, returnsTo: UInt64, settleAfter: Duration)
+    case trial(ClusterStatus.Trial)
     /// Nil stands for a version before 2.2.
     case mixedVersions([String?], on: [[NodeID]])
     /// These nodes could not be asked for their logs, so orders may be lost.
@@ -58,7 +58,7 @@ extension StatusReport {
         let single: [StatusNote?] = [
             state.deployment == nil ? .unagreed(profile: configuration.deployment.profile.name, on: local) : nil,
             pauseNote, fallback, undone.map { .undone($0) },
-            rollout.map { .rollout($0) }, differingFiles, trial, mixedVersions,
+            rollout.map { .rollout($0) }, differingFiles, trial.map { .trial($0) }, mixedVersions,
             unasked.isEmpty ? nil : .unasked(unasked),
             consensus.onProbation.isEmpty ? nil : .onProbation(consensus.onProbation),
         ]
@@ -79,11 +79,6 @@ extension StatusReport {
         let wavering = leaderView.groups.filter { $0.tests?.dropsQuestion == true }.map(\.group).uniqued
         return leaderView.groups.compactMap { group in group.tests?.stalls.map { .stalls(of: group.group, count: $0) } }
             + (wavering.isEmpty ? [] : [.droppedQuestion(wavering)])
-    }
-
-    private var trial: StatusNote? {
-        guard state.hasTrial, let wanted = state.wantedRevision, let good = state.lastGood else { return nil }
-        return .trial(revision: wanted.number, returnsTo: good.number, settleAfter: timing.settleAfter)
     }
 
     private var mixedVersions: StatusNote? {

@@ -63,7 +63,7 @@ struct StatusReport: NodePart {
             unverified: unverified, service: serviceStatus(judge, engines),
             lossCosts: leaderView.lossCosts, reasons: reasons.map(\.text),
             notes: rankedNotes, rollout: rollout.map { ClusterStatus.Rollout($0) },
-            undone: undone, maintenance: state.maintenance.map { .init($0) }, pause: pause,
+            trial: trial, undone: undone, maintenance: state.maintenance.map { .init($0) }, pause: pause,
             fallback: fallbackStatus, traffic: traffic)
         let outage = OutageAnalysis(report: self, status: result)
             .outage(reasons: reasons, missing: Array(judge.missing.joined()))

@@ -102,7 +102,8 @@ extension StatusNote {
             "nothing is agreed yet; the file of \(node) names \(profile); the file of the first leader decides "
                 + "the deployment"
         case .rollout(let rollout): rollout.text
-        case .undone(let change): "\(change.text); more: glm-agent why \(change.group)"
+        case .undone(let change):
+            "\(change.text); more: glm-agent why \(change.group). This note ends when you apply a file again"
         case .fallback(let profile, let fallback):
             "the fallback \(profile) runs, because \(fallback.causeText). \(fallback.returnText)"
         case .paused(let pause): pause.text
@@ -124,9 +125,8 @@ extension StatusNote {
         case .otherSettings(let names, let nodes):
             "the file of \(nodes.names) differs from the one in force in \(names.joined(separator: ", ")). "
                 + "Let `glm-agent apply` finish, or run it again"
-        case .trial(let revision, let good, let time):
-            "revision \(revision) is on trial until it has served for \(shortDuration(time)). "
-                + "If it fails, revision \(good) returns"
+        case .trial(let trial):
+            "revision \(trial.revision) \(trial.text). At its first failure, revision \(trial.returnsTo) returns"
         case .mixedVersions(let versions, let nodes):
             "the agents have different versions: "
                 + zip(versions, nodes).map { "\($0 ?? "2.1 or earlier") on \($1.names)" }.joined(separator: "; ")
@@ -204,12 +204,18 @@ extension ClusterStatus.RolledBackChange {
     }
 }
 
+extension ClusterStatus.Trial {
+    public var text: String {
+        "is on trial" + (until.map { " in \(groups.joined(separator: ", ")) until \($0)" } ?? "")
+    }
+}
+
 extension ClusterStatus.Predecessor {
     public var text: String {
         let activity =
             switch state {
             case .serving: "serves"
-            case .finishing: "finishes its requests"
+            case .finishing: isStandby == true ? "stays loaded until the trial is over" : "finishes its requests"
             case .stopping: "stops"
             }
         return "generation \(generation) on \(nodes.joined(separator: ", ")) \(activity)"
@@ -233,6 +239,10 @@ extension RolloutProgress.Wait {
         case .gate(let group, let finding):
             "until \(group) can start with it (\(finding.node.map { "\($0): " } ?? "")\(finding.text))"
         case .service(let group): "until \(group) serves"
+        case .trial(let group): "for the trial of \(group)"
+        case .recovery(let group, let reason):
+            "\(group) has failed\(reason.map { " (\($0.text))" } ?? ""), so the groups that serve stay as they are. "
+                + "To go on, remove the cause and run `glm-agent restart \(group)`"
         case .nodes(let group, .interruption):
             """
             \(group) can be replaced only with an interruption. \

@@ -112,9 +112,9 @@ struct LocalRouters: NodePart, Sendable {
         return .only(urls(of: engines).subtracting(urls(of: kept)))
     }
 
-    /// The predecessors that cannot form a pair with one of `kept`.
+    /// The engines that cannot form a pair with one of `kept`.
     private func incompatibleURLs(keeping kept: [Instance]) -> Set<String> {
-        let incompatible = state.retired.filter { old in kept.contains { !state.canPair(old, $0) } }
+        let incompatible = engines.filter { old in kept.contains { !state.canPair(old, $0) } }
         return urls(of: incompatible).subtracting(urls(of: kept))
     }
 

@@ -8,6 +8,9 @@ public struct LogTime: Hashable, Comparable, Sendable {
 
     public init(stored: WallTime) { self.stored = stored }
 
+    /// Before every other time.
+    public static let never = LogTime(stored: WallTime(millisecondsSinceEpoch: .min))
+
     public static func < (left: LogTime, right: LogTime) -> Bool { left.stored < right.stored }
 
     public static func + (time: LogTime, duration: Duration) -> LogTime { LogTime(stored: time.stored + duration) }

@@ -28,7 +28,7 @@ extension ClusterSimulation {
         // A node that has flapped gets a rank only after its hold.
         guard
             advance(upTo: limit - viewTime, until: isSettled) || advance(upTo: longestHold, until: isSettled)
-                || advance(upTo: longestReturn, until: isSettled)
+                || advance(upTo: longestReturn, until: isSettled) || advance(upTo: longestTrial, until: isSettled)
         else {
             return invariants.broken("not converged \(limit) after the last fault: \(missing)")
         }
@@ -57,6 +57,12 @@ extension ClusterSimulation {
         guard owesReturn || newestMachine?.state.isPlannedReturn == true else { return .zero }
         let load = configuration.loads.upperBound + Self.probeDelay
         return Limits(configuration.deployment.policy.timing, load: load).fallback * 4 + configuration.convergenceLimit
+    }
+
+    /// The time for the trials of all roles, one after the other. Zero without a change.
+    private var longestTrial: Duration {
+        guard let state = newestMachine?.state, state.revision > 1 else { return .zero }
+        return configuration.deployment.policy.timing.settleAfter * 3 + configuration.convergenceLimit
     }
 
     /// The rest of the longest hold of a node, and then the time for the groups that wait for it. Zero without a hold.

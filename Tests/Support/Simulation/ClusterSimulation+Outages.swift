@@ -145,10 +145,8 @@ extension ClusterSimulation {
             }
             // Invariants+Ends.swift checks these ends: a transfer has really failed, or another role needs the nodes.
             if case .canaryFailed = reason { continue }
-            // Such a transfer also rolls back a change that is on trial.
-            if fabric.breaksLoneRestarts, reason == .deploymentChanged, case .undo = state.wantedRevision?.author {
-                continue
-            }
+            // The loss takes a change on trial back.
+            if reason == .deploymentChanged, before.hasTrial, case .undo = state.wantedRevision?.author { continue }
             let yields =
                 reason == .planChanged
                 && engines.contains { $0.role != new.role && $0.nodes.contains(where: old.has) }

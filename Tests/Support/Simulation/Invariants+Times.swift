@@ -57,7 +57,7 @@ extension Invariants {
                 let failed = old.running.count {
                     $0.name == instance.name && new.instance($0.id)?.endReason?.kind == .failure
                 }
-                let added = max(after.failures - before.failures, after.ends.trialFailures - before.ends.trialFailures)
+                let added = after.failures - before.failures
                 if added > failed {
                     broken("the boot of \(place.node) adds to the failures of \(instance.name)")
                 }

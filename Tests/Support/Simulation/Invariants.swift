@@ -272,13 +272,14 @@ struct Invariants {
     private mutating func checkDeployment(_ state: ReplicatedState, hosts: [SimulatedHost], at now: Instant) {
         guard state.revision > revision, let deployment = state.deployment else { return }
         revision = state.revision
-        if case .undo(_, let failed, _) = state.revisions.last?.author {
+        if case .undo(_, let failed, let reason) = state.revisions.last?.author {
             orderedDeployments.append(deployment)
             // A trial may outlast the convergence, at which its order is forgotten.
             isApplyOrdered = true
             let record = state.record(of: failed.group)
             // The launch gate may block a generation that was never launched.
-            if record.lastFailure == nil, failed.generation != record.nextGeneration {
+            let isOverdue = if case .loadStalled(_, _, _, _, isOfChange: true) = reason { true } else { false }
+            if record.lastFailure == nil, failed.generation != record.nextGeneration, !isOverdue {
                 broken("a revision is rolled back, although \(failed.group) has not failed")
             }
         } else if case .retry = state.revisions.last?.author {

@@ -43,6 +43,8 @@ struct Client {
     /// How often the cluster has tried to end a fallback since an operator last changed the deployment.
     var returns = 0
 
+    var successors = SuccessorJudge()
+
     /// False if the wanted deployment cannot serve at all. The test then states what must happen.
     var isJudging = true
 
@@ -64,6 +66,7 @@ struct Client {
         }
         noteChange(at: world.now)
         orderedAt = world.now
+        successors.begin(at: world.now)
         var strategy = Strategy()
         switch order {
         case .apply(let new, let given):
@@ -83,7 +86,7 @@ struct Client {
     }
 
     mutating func heardRollback(to restored: Deployment, in world: World) {
-        if !isOrderBad, !world.excuses(.faultHitChange) { complain("a good change is rolled back") }
+        if !isOrderBad, !world.excuses(.faultHitChange, .orderLacksConsent) { complain("a good change is rolled back") }
         if !restored.canServe { complain("a rollback restores a deployment that cannot serve") }
         if restored.profile.name == wanted?.profile.name { wanted = restored }
         orderedAt = world.now
@@ -93,7 +96,8 @@ struct Client {
         engine.role.isEngine && engine.deployment.profile.name != wanted?.profile.name
     }
 
-    mutating func started(_ engine: World.Engine, in world: World) {
+    mutating func started(_ engine: World.Engine, as id: InstanceID, in world: World) {
+        if let text = successors.started(engine, as: id, in: world) { complain(text) }
         guard isOfFallback(engine), !Allowed(world).follows(failedAt), !Allowed(world).follows(lackedNodesAt) else {
             return
         }
@@ -104,6 +108,7 @@ struct Client {
     /// A healthy load may end only for an order, for another profile, for a role without nodes, or with its transfer
     /// store.
     mutating func stopped(_ id: InstanceID, in world: World) {
+        if let text = successors.stopped(id, in: world) { complain(text) }
         guard let engine = world.engines[id], engine.role.isEngine, engine.death == nil,
             engine.loadedAt > world.now, !world.has(.nonsense, id), !world.has(.cutOff, id),
             engine.deployment == world.state.deployment, !world.excuses(.storeIsShared, .nodesAreMissing),
@@ -149,6 +154,7 @@ struct Client {
 
         judge(pairs, world)
         judgeEjections(world)
+        if let text = successors.judge(world, isServed: isServed) { complain(text) }
         if wasServed, !isServed, isCausedByCluster,
             !world.excuses(.interruptionIsAccepted, .faultIsTooNew, .fallbackEnds, .agentIsAway)
         {
@@ -223,7 +229,7 @@ struct Client {
         if isServed, world.state.hasTrial, !world.excuses(.changeHasNotRun) { return "the trial does not end" }
         guard healthy >= wanted.profile.leastNodes, !world.excuses(.defectIsHidden, .agentIsAway) else { return nil }
         guard isServed else { return "the client has no answer" }
-        if world.excuses(.returnsHaveFailed) { return nil }
+        if world.excuses(.returnsHaveFailed, .wayBackHasFailed) { return nil }
         for (id, engine) in world.engines.sorted(by: { $0.key < $1.key }) where engine.role.isEngine {
             guard wanted.runsTheSame(engine.assignment), world.works(id) else {
                 return "\(id.group) does not serve the wanted deployment"
@@ -267,6 +273,9 @@ extension Deployment {
         modelPath != World.missingPath
             && !(profile.router?.arguments.contains(World.badArgument) ?? false)
             && !profile.roles.flatMap(\.environment).contains(
-                where: [World.badVariable, World.nonsenseVariable, World.crashVariable].contains)
+                where: [
+                    World.badVariable, World.nonsenseVariable, World.crashVariable, World.lateCrashVariable,
+                    World.hangVariable,
+                ].contains)
     }
 }

@@ -15,9 +15,12 @@ enum Excuse {
     case fallbackEnds
     /// An order waits for the consent to an interruption, or for a node that does not exist.
     case orderLacksConsent
-    /// A fault has hit a change before it was good. Nobody can tell that from a bad change, so the order may be taken
-    /// back.
+    /// A fault has hit an order before it was good. The order has one attempt, so it may be taken back.
     case faultHitChange
+    /// A fault has hit the way back too. What serves stays, and the leader says that it waits for the failed group.
+    case wayBackHasFailed
+    /// An old group cannot serve again: the order has interrupted the service, or MemFabric allows no more ranks.
+    case oldGroupIsUseless
     /// Nothing shows that a change is good while a fallback serves, or while one of its roles waits for nodes.
     case changeHasNotRun
     /// A defect shows only by failures. Each attempt to find it costs a load, also after each return from a fallback.
@@ -56,6 +59,11 @@ enum Excuse {
             return lacksNodes
                 || world.held.contains(.interruption) && world.client.hasRefusedInterruption
         case .faultHitChange: return world.client.hadFaultSinceOrder
+        case .wayBackHasFailed:
+            let isTold = world.held.contains { if case .steadiness = $0 { true } else { false } }
+            return isTold && world.state.isRolledBack && world.client.hadFaultSinceOrder
+        case .oldGroupIsUseless:
+            return world.client.acceptsInterruption || world.state.instances.contains(where: \.pairing.isAtRankLimit)
         case .defectIsHidden: return !world.defects.isEmpty
         case .changeMayBeSlower: return Set(world.state.running.map(\.revision)).count > 1
         case .returnsHaveFailed:

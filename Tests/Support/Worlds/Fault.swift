@@ -49,10 +49,11 @@ struct Layout: Sendable, CustomStringConvertible {
 enum Change: String, CaseIterable, Sendable {
     case nothing, weights, firstRole, lastRole, brokenRole, brokenRouter, missingWeights,
         fewerGroups, restartFirst, restartLast,
-        drainFirst, drainLast, wrongAnswers, crashesLater
+        drainFirst, drainLast, wrongAnswers, crashesLater, crashesLate, hangsLater, smallerGroup, largerGroup
 
     var canServe: Bool {
-        ![.brokenRole, .brokenRouter, .missingWeights, .wrongAnswers, .crashesLater].contains(self)
+        ![.brokenRole, .brokenRouter, .missingWeights, .wrongAnswers, .crashesLater, .crashesLate, .hangsLater]
+            .contains(self)
     }
 
     /// The order for this world. It interrupts the service only if `strategy` says so.
@@ -74,6 +75,13 @@ enum Change: String, CaseIterable, Sendable {
         case .brokenRole: new.profile.roles[lastRole].environment.append(World.badVariable)
         case .wrongAnswers: new.profile.roles[lastRole].environment.append(World.nonsenseVariable)
         case .crashesLater: new.profile.roles[lastRole].environment.append(World.crashVariable)
+        case .crashesLate: new.profile.roles[0].environment.append(World.lateCrashVariable)
+        case .hangsLater: new.profile.roles[lastRole].environment.append(World.hangVariable)
+        case .smallerGroup: new.profile.roles[lastRole].nodes = 1
+        case .largerGroup:
+            new.profile.roles[lastRole].nodes = 2
+            new.profile.roles[0].nodes *= 2
+            guard new.profile.leastNodes <= world.nodes.count else { return nil }
         case .brokenRouter: new.profile.router?.arguments.append(World.badArgument)
         case .missingWeights: new.modelPath = World.missingPath
         case .fewerGroups:
@@ -98,9 +106,6 @@ enum Fault: Hashable, Sendable {
     case unplug(NodeID, for: Duration), stall(NodeID, for: Duration), stopAgent(NodeID, for: Duration)
     /// The engine on that node ends, and the node has the defect from then on.
     case defect(NodeID, World.Defect)
-
-    /// A node that has lost its power says so. So nobody can take this fault for a bad change.
-    var isLossOfPower: Bool { if case .lose = self { true } else { self == .powerCut } }
 
     static func all(on node: NodeID) -> [Fault] {
         let defects: [World.Defect] = [
@@ -135,7 +140,7 @@ enum Fault: Hashable, Sendable {
 extension World {
     mutating func inject(_ fault: Fault) {
         note("FAULT \(fault)")
-        client.noteChange(at: now, isFault: !fault.isLossOfPower)
+        client.noteChange(at: now, isFault: fault != .newLeader)
         switch fault {
         case .newLeader: elect()
         case .powerCut:
@@ -193,7 +198,8 @@ extension World {
     private mutating func hang(on node: NodeID, for time: Duration) {
         for (id, engine) in engines
         where engine.role.isEngine && engine.assignment.nodes.contains(node) && answers(id) {
-            let hang = now..<now + time
+            // A hang that the launch brings by itself does not pass with this one.
+            let hang = now..<max(now + time, engine.hang?.upperBound ?? .zero)
             engines[id]?.hang = hang
         }
     }

@@ -64,7 +64,8 @@ struct Tester {
             case .healthy: return !world.works(instance.id)
             case .busy, .saturated: return true
             case .failing(let finding, _): return !finding.isSlow || !instance.takesTraffic
-            case .unknown, .neverAnswered: return false
+            case .unknown: return world.hangs(instance.id)
+            case .neverAnswered: return false
             }
         }
         if isChanging { changedAt = world.now }
@@ -105,8 +106,8 @@ struct Tester {
     private func signs(of id: InstanceID, at time: Duration, in world: World) -> EngineSigns {
         let stillSince = world.hangs(id) ? world.engines[id]?.hang?.lowerBound : nil
         let steps = Int(min(time, stillSince ?? time).components.seconds)
-        let work = EngineSigns.Work(
-            steps: steps, units: steps, microseconds: steps * (world.has(.slow, id) ? 300_000 : 30_000))
+        let isSlow = world.has(.slow, id) || world.engines[id]?.launch.isSlow == true
+        let work = EngineSigns.Work(steps: steps, units: steps, microseconds: steps * (isSlow ? 300_000 : 30_000))
         var rank = EngineSigns.Rank()
         rank.timestamp = steps * 1000
         rank.held = 1

@@ -44,7 +44,7 @@ struct World {
         let nodes: [NodeID]
         let role: Role
         let roles: [Role]
-        let talksNonsense, crashesAtTest: Bool
+        let talksNonsense, crashesAtTest, isSlow: Bool
 
         init(_ assignment: Assignment, _ deployment: Deployment) {
             self.assignment = assignment
@@ -53,6 +53,7 @@ struct World {
             role = assignment.role
             roles = deployment.profile.roles.map(\.role)
             crashesAtTest = deployment.profile.role(role)?.environment.contains(testCrashVariable) ?? false
+            isSlow = deployment.profile.role(role)?.environment.contains(slowVariable) ?? false
             talksNonsense = deployment.profile.role(role)?.environment.contains(nonsenseVariable) ?? false
         }
     }
@@ -133,6 +134,12 @@ struct World {
     static let nonsenseVariable = NamedValue("NONSENSE", "1")
     /// A role with this variable passes its test, and crashes a minute later.
     static let crashVariable = NamedValue("CRASH", "1")
+    /// A role with this variable crashes shortly before the end of its trial.
+    static let lateCrashVariable = NamedValue("LATE_CRASH", "1")
+    /// A role with this variable passes its test, and hangs two minutes later.
+    static let hangVariable = NamedValue("HANG", "1")
+    /// A role with this variable is ten times as slow.
+    static let slowVariable = NamedValue("SLOW", "1")
     /// A role with this variable loads, and crashes at its first test.
     static let testCrashVariable = NamedValue("CRASH_AT_TEST", "1")
     /// A router with this argument cannot start.
@@ -217,7 +224,7 @@ struct World {
             storageReturns,
         ]
         for engine in engines.values {
-            times += [engine.loadedAt, engine.hang?.upperBound, engine.goneAt]
+            times += [engine.loadedAt, engine.hang?.lowerBound, engine.hang?.upperBound, engine.goneAt]
             times += [engine.death?.time, engine.death.map { $0.time + Leader.noticeTime }]
         }
         for absence in absences.values { times.append(absence.time.lowerBound + Leader.noticeTime) }
@@ -294,6 +301,7 @@ struct World {
             note("\(event.kind) \(event.group?.name ?? ""): \(event.text)")
             if case .retried = event.content { client.returns += 1 }
             if case .deployed = event.content { client.returns = 0 }
+            if event.beginsRevision { client.successors.begin(at: now) }
             if case .undone(_, let good, _, _) = event.content, let restored = state.deployment(ofRevision: good) {
                 client.heardRollback(to: restored, in: self)
             }
@@ -342,6 +350,9 @@ struct World {
             loads += 1
             stepClock()
             engine.death = fate(of: engine)
+            if deployment.profile.role(instance.role)?.environment.contains(Self.hangVariable) == true {
+                engine.hang = loadedAt + .seconds(120)..<loadedAt + .forever
+            }
             let owner = instance.assignment.storeOwner
             engine.store = owner == instance.name ? instance.id : engines.keys.filter { $0.group == owner }.max()
             // An agent waits for the end of an engine that it has stopped, but not for one that should run.
@@ -353,7 +364,7 @@ struct World {
         if instance.role == .router, deployment.profile.router?.arguments.contains(Self.badArgument) ?? false {
             engine.death = (now + .seconds(1), nil)
         }
-        client.started(engine, in: self)
+        client.started(engine, as: instance.id, in: self)
         if let down = instance.nodes.first(where: { absences[$0]?.kind == .poweredOff }) {
             engine.death = (now, down)
         }
@@ -376,8 +387,9 @@ struct World {
                 crashes.append((engine.loadedAt + time, node))
             }
         }
-        if profile.role(engine.role)?.environment.contains(Self.crashVariable) ?? false {
-            crashes.append((engine.loadedAt + .seconds(60), engine.nodes[0]))
+        for (variable, seconds) in [(Self.crashVariable, 60), (Self.lateCrashVariable, 280)]
+        where profile.role(engine.role)?.environment.contains(variable) == true {
+            crashes.append((engine.loadedAt + .seconds(seconds), engine.nodes[0]))
         }
         return crashes.min { $0.time < $1.time }
     }

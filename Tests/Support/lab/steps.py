@@ -272,6 +272,7 @@ class Steps:
             changed = {"overrides": overrides | {"roles": {"decode": {"environment": DECODE_CHANGES[change]}}}}
         else:
             changed = {"overrides": overrides | {"roles": {change: {"arguments": {"--mem-fraction-static": 0.71}}}}}
+        changed["timing"] = {"settle_after": "30s"} | self.service.settings.get("timing", {})
         return self.service[1].configure(self.service[1].home / "new.yaml", **changed)
 
     # Faults of processes

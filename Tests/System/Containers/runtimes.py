@@ -200,7 +200,8 @@ class PretendCluster(Cluster):
             "http_listen": "off", "host_tuning": None, "model_path": "/data/glm-5.1", "engine": {"image": IMAGE},
             "preflight": "off",
             "overrides": {"environment": {"GLM_REHEARSAL_LOAD_SECONDS": 0.25, "GLM_REHEARSAL_PEER_LOSS": "hang"}},
-            "timing": {"backoff_initial": "1s", "backoff_limit": "1s", "restart_budget": 50, "stop_grace": "5s"}}
+            "timing": {"backoff_initial": "1s", "backoff_limit": "1s", "restart_budget": 50, "stop_grace": "5s",
+                       "settle_after": "5s"}}
                          | settings)
         # This runs after the end of the agents, which would start new containers.
         self.callback(self.remove_containers)

@@ -2,7 +2,10 @@
 
 import Base
 import EventLoop
+import Glibc
 import Testing
+
+private let shortTrial = ["settle_after": "2s"]
 
 extension EndToEnd {
     @Suite struct RolloutTests {
@@ -17,7 +20,7 @@ extension EndToEnd {
         }
 
         @Test func `a change is shown exactly and restarts only the groups that it concerns`() throws {
-            var settings = ClusterSettings()
+            var settings = ClusterSettings(timing: shortTrial)
             settings.hasOwnStore = true
             try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()
@@ -102,7 +105,7 @@ extension EndToEnd {
         }
 
         @Test func `a router gives its port to the mixed group that replaces its workers`() throws {
-            try TestCluster.run(ClusterSettings()) { cluster in
+            try TestCluster.run(ClusterSettings(timing: shortTrial)) { cluster in
                 try cluster.waitUntilReady()
                 let (node, path) = (cluster.nodes[1], "\(cluster.nodes[1].directory)/new.yaml")
                 let text = String(decoding: try Files.read(node.configuration), as: UTF8.self)
@@ -119,7 +122,7 @@ extension EndToEnd {
 
         @Test
         func `a change whose group does not start is rolled back, and the old groups keep serving`() throws {
-            var settings = ClusterSettings()
+            var settings = ClusterSettings(timing: shortTrial)
             settings.hasOwnStore = true
             settings.spares = 2
             try TestCluster.run(settings) { cluster in
@@ -148,11 +151,12 @@ extension EndToEnd {
                 for part in ["revision 2 is rolled back", "What failed first", "logs decode-0.g2."] {
                     #expect(applied.output.contains(part), "\(part): \(applied.output)")
                 }
+                #expect(try cluster.status(cluster.nodes[2]).notes.contains { $0.hasPrefix("revision 2 is rolled") })
                 let undo = try cluster.ask(cluster.nodes[3], ["apply", "--undo"])
                 #expect(undo.code == 0 && undo.output.contains("agreed"), "\(undo.output)")
                 let after = try cluster.status(cluster.nodes[3])
                 #expect(after.isReady && after.launches == before.launches)
-                #expect(after.notes.contains { $0.hasPrefix("revision 2 is rolled back") }, "\(after.notes)")
+                #expect(!after.notes.contains { $0.hasPrefix("revision 2 is rolled back") }, "\(after.notes)")
                 let why = try cluster.ask(cluster.nodes[3], ["why", "decode-0"])
                 #expect(why.output.contains("Generation 2 ended"), "\(why.output)")
                 let log = try cluster.ask(cluster.nodes[3], ["logs", "decode-0.g2.r0"])
@@ -160,9 +164,33 @@ extension EndToEnd {
             }
         }
 
+        @Test func `a trial goes on without its command, and the old group returns when the new one dies`() throws {
+            var settings = ClusterSettings()
+            settings.spares = 2
+            try TestCluster.run(settings) { cluster in
+                let before = try cluster.waitUntilReady().group("decode-0")?.pids
+                let (node, path) = (cluster.nodes[0], try changedFile(cluster))
+                let unwaited = try cluster.ask(node, ["apply", path, "--yes", "--no-wait"])
+                #expect(unwaited.code == 0 && unwaited.output.contains("goes on by itself"), "\(unwaited.output)")
+                let late = try cluster.ask(node, ["apply", path, "--yes", "--timeout", "1s"])
+                #expect(late.code == 8 && late.output.contains("goes on by itself"), "\(late.output)")
+
+                let waits = try (0..<2).map { _ in try cluster.begin(["apply", path, "--yes", "--socket", node.socket])
+                }
+                try cluster.wait(for: "the trial") {
+                    waits.allSatisfy { $0.output.contains("on trial in decode-0 until") }
+                }
+                try waits[0].process.kill(SIGTERM)
+                try cluster.wait(for: "the last words") { waits[0].errorOutput.contains("only the waiting has ended") }
+                try cluster.kill(try cluster.status(node).group("decode-0")?.ranks.first?.pid)
+                #expect(try waits[1].exitCode() == 1, "\(waits[1].output)")
+                try cluster.wait(for: "the old group") { $0.isReady && $0.group("decode-0")?.pids == before }
+            }
+        }
+
         @Test(arguments: ["apply", "scale"])
         func `a change fails if a second operator undoes it during its wait`(name: String) throws {
-            var settings = ClusterSettings()
+            var settings = ClusterSettings(timing: shortTrial)
             settings.spares = 2
             settings.environment = ["GLM_REHEARSAL_LOAD_SECONDS": "8"]
             try TestCluster.run(settings) { cluster in
@@ -178,7 +206,7 @@ extension EndToEnd {
         }
 
         @Test func `scale starts and ends only the difference`() throws {
-            var settings = ClusterSettings()
+            var settings = ClusterSettings(timing: shortTrial)
             settings.spares = 2
             try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()

@@ -14,7 +14,7 @@ extension EndToEnd {
             defer { try? Files.removeTree(directory) }
             let python = try StandInPython(in: "\(directory)/python")
             let (old, new) = ("/data/glm-5.1", "/data/new")
-            var settings = ClusterSettings()
+            var settings = ClusterSettings(timing: ["settle_after": "2s"])
             settings.topology = .mixed
             settings.engine = "sglang"
             settings.profileFile = python.profile(extending: Topology.mixed.rawValue)

@@ -26,6 +26,7 @@ class Cluster(NodesTest):
         self.glm("init", "node-1", "node-2", "node-3", "node-4", "--engine", "rehearsal", "--model",
                  "/data/m", *options)
         self.append("overrides: {environment: {GLM_REHEARSAL_TOKEN_SECONDS: 0.05}}")
+        self.append("timing: {settle_after: 5s}")
 
     def append(self, line):
         self.write("agent.yaml", self.read("agent.yaml") + line + "\n")

@@ -20,6 +20,7 @@ MIXED = "glm-5.1-w4a8-16p-in3k5-out1k5-50ms"
 class Team(Cluster):
     def init_pair(self, *nodes, file="agent.yaml"):
         self.glm("init", *nodes, "--engine", "rehearsal", "--model", "/data/m", "--profile", MIXED, "--output", file)
+        self.write(file, self.read(file) + "timing: {settle_after: 5s}\n")
 
     def add_node(self, text, number):
         return text.replace("secret_file", f"  - {{name: node-{number}, address: 198.18.0.{number}}}\nsecret_file")

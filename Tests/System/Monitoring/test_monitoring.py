@@ -241,7 +241,7 @@ class Prometheus(ClusterTest):
                 for node in nodes:
                     node.end()
         self.assertEqual(self.fired | {"GlmReduced", "GlmUnverified", "GlmFallbackStays", "GlmGroupNeedsOperator",
-                                       "GlmRequestsFail", "GlmGroupKeepsStalling"},
+                                       "GlmRequestsFail", "GlmGroupKeepsStalling", "GlmRolloutHalted"},
                          set(re.findall(r"- alert: (\w+)", (SHIPPED / "alerts.yml").read_text())))
 
     def test_nonsense_from_the_first_start_raises_an_alert(self):
@@ -282,6 +282,19 @@ class Prometheus(ClusterTest):
                 wait_for("the stall", lambda: not self.status()["ready"])
                 self.wait_until_ready()
         self.assertEqual([group["restarts"] for group in self.status()["groups"]], [0, 0])
+
+    def test_a_rollout_that_stops_raises_an_alert_and_keeps_the_old_group(self):
+        self.fired = set()
+        self.form(profile=MIXED, groups={"router": 1})
+        self.start_prometheus()
+        before, node = self.cluster.group("mixed-0")["generation"], self.nodes[0]
+        broken = node.configure(node.home / "new.yaml",
+                                overrides={"environment": {"GLM_REHEARSAL_FAULT": "crash-at-start"}})
+        with self.raises("GlmRolloutHalted"):
+            done = self.glm("apply", broken, "--no-trial", check=False)
+            self.assertEqual(done.returncode, 1, done.stderr)
+            self.assertIn("stays in force", done.stderr)
+        self.assertEqual(self.cluster.group("mixed-0")["generation"], before)
 
     def test_a_fallback_that_stays_raises_an_alert(self):
         self.fired = set()

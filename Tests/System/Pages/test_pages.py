@@ -45,7 +45,7 @@ SETTINGS = {
     # A new prefill group waits until decode has missed the heartbeats of the old one. These are the lowest values.
     "overrides": {"environment": {"SGLANG_DISAGGREGATION_HEARTBEAT_INTERVAL": 2,
                                   "SGLANG_DISAGGREGATION_HEARTBEAT_MAX_FAILURE": 1, "GLM_REHEARSAL_LOAD_SECONDS": 0.2}},
-    "timing": {"unresponsive_after": "15s", "stop_grace": "3s", "backoff_initial": "500ms"}}
+    "timing": {"unresponsive_after": "15s", "stop_grace": "3s", "backoff_initial": "500ms", "settle_after": "2s"}}
 # Restarts a killed agent as systemd does.
 SUPERVISOR = ["bash", "-c", 'until "$@"; do sleep 2; done', "-"]
 

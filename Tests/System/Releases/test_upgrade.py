@@ -1,7 +1,8 @@
 """`glm-agent upgrade` from an old release and back, on a cluster that this release has installed.
 
 The nodes have a real systemd and sshd. They run 1P1D with two real routers behind a floating address.
-GLM_OLD_AGENT names the old program. `RandomWeights` and `WayBack` need 2.0.0. `Tests/run upgrade` runs these tests.
+GLM_OLD_AGENT names the old program. `RandomWeights` and `WayBack` need 2.0.0, and `Trial` needs 2.2.0.
+`Tests/run upgrade` runs these tests.
 """
 
 import concurrent.futures
@@ -223,6 +224,43 @@ class Mixed(OldCluster):
             self.assertEqual(self.status()["leader"], leader.name)
         with self.unnoticed():
             self.upgrade(NEW)
+
+
+class Trial(OldCluster):
+    def setUp(self):
+        self.settings = self.settings | LAYOUTS["mixed"].published | {"timing": TIMING | {"settle_after": "1s"}}
+        self.present = list(self.nodes)
+        self.apply(OLD)
+        self.await_service(["mixed"])
+
+    def begin_change(self, program, predecessors):
+        """Returns when the changed group serves, beside so many old ones."""
+        before = self.loads()
+        self.apply(program, "--no-wait", "--step-back", overrides=self.overrides(GLM_REHEARSAL_LOAD_SECONDS=1),
+                   timing=TIMING | {"settle_after": "10m"})
+        wait_for("the successor", lambda: self.loads() - before, details=self.screens)
+        self.await_predecessors(["finishing"] * predecessors)
+
+    def await_predecessors(self, states):
+        def found():
+            return [old["state"] for old in (self.status().get("rollout") or {}).get("predecessors", [])]
+        wait_for(f"the predecessors {states}", lambda: found() == states, details=self.screens)
+        self.await_service(["mixed"])
+
+    def test_a_trial_goes_on_through_the_upgrade_and_the_way_back(self):
+        self.begin_change(OLD, predecessors=0)
+        with self.unnoticed(["mixed"]):
+            self.upgrade(NEW)
+        self.assertEqual(self.status()["trial"]["groups"], ["mixed-0"])
+        rank = self.status()["groups"][0]["ranks"][1]
+        next(node for node in self.nodes if node.name == rank["node"]).sh(f"kill -KILL {rank['pid']}")
+        wait_for("the rollback", lambda: self.status().get("undone"), details=self.screens)
+        self.await_predecessors([])
+
+        self.begin_change(NEW, predecessors=1)
+        with self.unnoticed(["mixed"]):
+            self.upgrade(OLD)
+            self.await_predecessors([])
 
 
 class Fallback(OldCluster):

@@ -40,7 +40,8 @@ import WireProtocol
     @Test func `groups change one after the other, and two are never down at the same time`() throws {
         var cluster = try Cluster(.twoPrefills, nodes: 6, ownStore)
         cluster.settle()
-        let new = try changed(cluster, "environment: {GLM_REHEARSAL_MARK: \"1\"}")
+        var new = try changed(cluster, "environment: {GLM_REHEARSAL_MARK: \"1\"}")
+        new.policy.timing.settleAfter = .seconds(5)
         let first = cluster.processes(of: "prefill-0")
         #expect(try apply(&cluster, new).isAccepted)
         var mostDown = 0

@@ -183,9 +183,7 @@ import WireProtocol
         #expect(status.members.allSatisfy { $0.fileDifferences == nil })
         #expect(try cluster.ask(0, .propose(.apply(new))).isAccepted)
         cluster.pass(.seconds(10))
-        #expect(
-            try cluster.status(0).noteTexts.map { $0.prefix(22) } == ["revision 2 is on trial"],
-            "the other files have revision 1")
+        #expect(try cluster.status(0).noteTexts == [], "the other files have revision 1")
     }
 
     @Test func `without a leader the status says that the plan waits for the leader`() throws {

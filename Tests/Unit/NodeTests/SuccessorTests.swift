@@ -17,7 +17,10 @@ import Testing
     private func settled(
         _ shape: Shape, nodes: Int, _ change: (inout SimulationConfiguration) -> Void = { _ in }
     ) throws -> Cluster {
-        var cluster = try Cluster(shape, nodes: nodes, change)
+        var cluster = try Cluster(shape, nodes: nodes) {
+            $0.deployment.policy.timing.settleAfter = .seconds(10)
+            change(&$0)
+        }
         cluster.settle()
         return cluster
     }
@@ -106,21 +109,14 @@ import Testing
         keepServing(&cluster)
     }
 
-    @Test func `a change waits after a new group has failed, until that has served for the hold`() throws {
-        var cluster = try settled(.fourPrefills, nodes: 6) {
-            $0.deployment.policy.timing.returnHold = .seconds(60)
-        }
-        let last = cluster.processes(of: "prefill-3")
+    @Test func `the status tells the trial, the standby and what the other groups wait for`() throws {
+        var cluster = try settled(.fourPrefills, nodes: 7)
         try order("change prefill", &cluster)
-        keepServing(&cluster) {
-            let new = try? $0.machine(0).state.current(of: GroupName("prefill-0"))
-            return new?.generation == Generation(2) && new?.takesTraffic == true
-        }
-        try cluster.killShard("prefill-0", rank: 0)
-        cluster.pass(.seconds(55))
-        #expect(cluster.processes(of: "prefill-3") == last)
-        let whys = try cluster.status(0).groups.map(\.why)
-        #expect(whys.contains { $0.contains("until prefill-0 has served for") }, "\(whys)")
+        keepServing(&cluster) { (try? $0.status(0).rollout?.predecessors.first?.isStandby) == true }
+        cluster.pass(.seconds(3))
+        let status = try cluster.status(0)
+        #expect(status.trial?.groups == ["prefill-0"] && status.rollout?.waits == "for the trial of prefill-0")
+        #expect(status.ready && status.rollout?.isHalted == false)
         keepServing(&cluster)
     }
 
@@ -135,17 +131,15 @@ import Testing
     }
 
     @Test(arguments: [0, 1])
-    func `a successor on borrowed nodes that loses one borrows one more`(rank: Int) throws {
+    func `a successor that loses a borrowed node gives the other one back`(rank: Int) throws {
         var cluster = try settled(.fourPrefills, nodes: 6)
         let before = try loads(cluster)
         try order("change decode", &cluster)
         keepServing(&cluster) { $0.processes(of: "decode-0").count == 4 }
-        let lost = try cluster.nodes(of: "decode-0")[rank]
-        cluster.simulation.crashHost(lost)
-        keepServing(&cluster) { (try? $0.machine(0).state.provenRevision) == 2 }
+        cluster.simulation.crashHost(try cluster.nodes(of: "decode-0")[rank])
+        keepServing(&cluster) { (try? $0.machine(0).state.provenRevision) == 3 }
         cluster.pass(.seconds(40))
-        // Decode loads twice, and two of the three lenders find nodes again.
-        #expect(try loads(cluster) - before == 4, "\(cluster.story)")
+        #expect(try loads(cluster) - before == 2, "\(cluster.story)")
     }
 
     @Test(arguments: ["stop", "restart", "apply"])
@@ -180,20 +174,6 @@ import Testing
         cluster.simulation.startAgent(leader, after: .seconds(3))
         keepServing(&cluster)
         #expect(try cluster.machine(0).state.provenRevision == 2)
-    }
-
-    @Test func `a group stays if its successor loses a node, and changes when the node is back`() throws {
-        var cluster = try settled(.onePrefill, nodes: 6)
-        let old = cluster.processes(of: "decode-0")
-        try order("change decode", &cluster)
-        keepServing(&cluster) { $0.processes(of: "decode-0").count == 4 }
-        cluster.simulation.crashHost(5)
-        keepServing(&cluster) {
-            ((try? $0.group("decode-0", by: 0).why) ?? "").contains("would interrupt")
-        }
-        #expect(old.isSubset(of: cluster.processes))
-        cluster.simulation.boot(5)
-        keepServing(&cluster)
     }
 
     @Test func `the status does not call a group down if only its successor is`() throws {

@@ -16,7 +16,7 @@ extension GroupRecord: CBORRecord {
         output.record(
             name, generation, lastGeneration, lastEnd, needsTest, isStoppedByOperator, isGivenUp,
             failures, FormerSeries(ends), lastFailure, restarts, lastLoad, formerCluster, harmlessErrors,
-            failedBeforeChange, ends.trialFailures, ends)
+            wasDown, 0, ends)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -34,10 +34,11 @@ extension GroupRecord: CBORRecord {
         lastLoad = try fields.next()
         formerCluster = try fields.next()
         harmlessErrors = try fields.next()
-        let failedBeforeChange: Bool = try fields.isAtEnd ? false : fields.next()
-        let trialFailures: Int = try fields.isAtEnd ? 0 : fields.next()
+        wasDown = try fields.isAtEnd ? false : fields.next()
+        // 2.2.0 and 2.1.0 count the failures of a trial here.
+        if !fields.isAtEnd { _ = try fields.next() as Int }
         if fields.isAtEnd {
-            ends = series.history(trialFailures: trialFailures, failedBeforeChange: failedBeforeChange)
+            ends = series.history
             // 2.1.0 may have measured a step of the wall clock.
             lastLoad = lastLoad.map { min($0, Timing().loadWaitLimit) }
         } else {
@@ -56,19 +57,14 @@ private struct FormerSeries: WireDocument {
         failedStarts = ends.failedStarts
     }
 
-    func history(trialFailures: Int, failedBeforeChange: Bool) -> EndHistory {
+    var history: EndHistory {
         let never = LogTime(stored: WallTime(millisecondsSinceEpoch: 0))
         var ends = EndHistory()
-        if failedBeforeChange {
-            ends.add(End(.obstacle, revision: 0, at: never))
-            ends.noteChange()
-        }
         for age in (0..<min(max(count, failures.count), EndHistory.limit)).reversed() {
             let evidence = failures.dropLast(age).last
             var end = End(.failure, revision: 0, at: evidence?.time ?? never)
             end.evidence = evidence
             end.isFailedStart = age < failedStarts
-            end.isOnTrial = age < trialFailures
             end.recovery = age < count ? .pending : .steady
             ends.add(end)
         }
@@ -107,6 +103,8 @@ extension Stage: CBORRecord {
         case .testing: output.record(2)
         case .serving: output.record(3)
         case .withdrawn: output.record(4)
+        // A leader of 2.2.0 ends a standby, as it does with every withdrawn instance.
+        case .standby: output.record(4, true)
         case .draining(let reason): output.record(5, reason)
         case .ended(let reason): output.record(6, reason)
         case .ejected(let finding): output.record(7, finding)
@@ -118,7 +116,9 @@ extension Stage: CBORRecord {
         case 1: self = try .loading(needsTest: fields.next())
         case 2: self = .testing
         case 3: self = .serving
-        case 4: self = .withdrawn
+        case 4:
+            let isStandby: Bool = try fields.isAtEnd ? false : fields.next()
+            self = isStandby ? .standby : .withdrawn
         case 5: self = try .draining(fields.next())
         case 6: self = try .ended(fields.next())
         case 7: self = try .ejected(fields.next())

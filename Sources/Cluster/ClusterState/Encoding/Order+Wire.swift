@@ -49,11 +49,13 @@ extension Cordon: CBORWrapper {}
 
 extension Strategy: CBORRecord {
     public func write(to output: inout CBORWriter) {
-        output.record(isAtOnce, mayBorrow, mayInterrupt)
+        guard let skipsTrial else { return output.record(isAtOnce, mayBorrow, mayInterrupt) }
+        output.record(isAtOnce, mayBorrow, mayInterrupt, skipsTrial)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
         try self.init(isAtOnce: fields.next(), mayBorrow: fields.next(), mayInterrupt: fields.next())
+        if !fields.isAtEnd { skipsTrial = try fields.next() as Bool }
     }
 }
 

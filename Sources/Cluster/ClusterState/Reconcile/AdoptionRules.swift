@@ -8,7 +8,6 @@ import Supervision
 
 struct AdoptionRules: Rules {
     let situation: Situation
-    let isPlanCurrent: Bool
 
     func adoptOrphans(_ next: inout ReplicatedState) {
         // A node that is in reach will soon report, and may have more ranks.

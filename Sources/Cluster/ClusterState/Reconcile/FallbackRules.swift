@@ -8,7 +8,6 @@ import Supervision
 
 struct FallbackRules: Rules {
     let situation: Situation
-    let isPlanCurrent: Bool
 
     /// Nil if there is nothing to choose, or if the plan must change first.
     private var wanted: Deployment? {

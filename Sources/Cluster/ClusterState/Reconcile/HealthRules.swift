@@ -40,7 +40,8 @@ struct HealthRules: Rules {
     }
 
     private func hasFailuresToForget(_ instance: Instance) -> Bool {
-        if state.record(of: instance.name).ends.isUnsettled { return true }
+        let record = state.record(of: instance.name)
+        if record.failures > 0 || record.wasDown { return true }
         return instance.role.isEngine
             && state.taints.contains { $0.endsWithService(at: stamp.time) && instance.has($0.node) }
     }
@@ -80,11 +81,11 @@ struct HealthRules: Rules {
         guard hasTests else { return }
         for instance in supervised where instance.takesTraffic && instance.role.isEngine {
             guard let finding = seen[instance].verdict.finding else { continue }
-            let peers = state.workers.filter { $0.role == instance.role && $0.name != instance.name }
+            let peers = state.workers.filter { $0.role == instance.role && $0.id != instance.id }
             guard peers.contains(where: { seen[$0].verdict.showsAnswers && hasAnswered($0) }) else { continue }
             if instance.isRetired {
                 guard state.pause == nil else { continue }
-                next.withdraw(instance.id, stamp)
+                next.withdraw(instance.id, asStandby: Trial(situation: situation).needsStandby(instance), stamp)
             } else {
                 next.eject(instance.id, finding, stamp)
             }
@@ -116,26 +117,28 @@ struct HealthRules: Rules {
 
     // MARK: - Ends
 
-    func endFailed(_ next: inout ReplicatedState) {
-        let failed = supervised.compactMap { instance -> (Instance, EndCause, WallTime?)? in
-            if case .failing(let finding) = seen[instance].verdict, isPastDeadline(instance) {
-                return (instance, EndCause(.canaryFailed(RankPlace(.master, on: instance.nodes[0]), finding)), nil)
-            }
-            guard case .failed(let cause, let time) = seen[instance].verdict else { return nil }
-            return (instance, cause, time)
+    /// Why an instance must end, and since when it has failed.
+    func failure(of instance: Instance) -> (cause: EndCause, time: WallTime?)? {
+        if case .failing(let finding) = seen[instance].verdict, isPastDeadline(instance) {
+            return (EndCause(.canaryFailed(RankPlace(.master, on: instance.nodes[0]), finding)), nil)
         }
+        return if case .failed(let cause, let time) = seen[instance].verdict { (cause, time) } else { nil }
+    }
+
+    func endFailed(_ next: inout ReplicatedState) {
+        let failed = supervised.compactMap { instance in failure(of: instance).map { (instance, $0.cause, $0.time) } }
         for (instance, cause, time) in failed.prefix(Self.failuresPerStep) {
             if let silence = seen[instance].badTime.silence, silence.isRepeated {
                 next.makeSuspects([silence.node], of: instance.name, at: stamp.time)
             }
-            defer { if cause.isFailure { freeNodesOfPeers(of: instance, &next) } }
-            guard case .canaryFailed(let place, let finding) = cause.reason else {
+            if case .canaryFailed(let place, let finding) = cause.reason {
+                let diagnosis = cause.diagnosis ?? FailureDiagnosis(.notServing, of: place, at: finding.since)
+                next.end(instance.id, EndCause(cause.reason, diagnosis: diagnosis), failedAt: finding.since, stamp)
+                restartJointly(with: instance, finding, &next)
+            } else {
                 next.end(instance.id, cause, failedAt: time, stamp)
-                continue
             }
-            let diagnosis = cause.diagnosis ?? FailureDiagnosis(.notServing, of: place, at: finding.since)
-            next.end(instance.id, EndCause(cause.reason, diagnosis: diagnosis), failedAt: finding.since, stamp)
-            restartJointly(with: instance, finding, &next)
+            if cause.isFailure { freeNodesOfPeers(of: instance, &next) }
         }
     }
 

@@ -7,7 +7,6 @@ import Supervision
 
 struct LaunchRules: Rules {
     let situation: Situation
-    let isPlanCurrent: Bool
     let takeovers: [GroupName: Takeover]
 
     /// How long before the end of a backoff the launch gate begins to examine the nodes.

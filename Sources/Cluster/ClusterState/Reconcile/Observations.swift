@@ -43,7 +43,7 @@ public struct Observations: Sendable {
     public var leadsFor = Duration.forever
     /// How long the cluster has waited for its first plan.
     public var unplannedFor = Duration.forever
-    /// How long ago the change on trial has first served with all its groups. Zero before that.
+    /// How long the change on trial has been without a load or a drain.
     public var trialFor = Duration.zero
     /// Whether users have sent no request in the last minute.
     public var isIdle = false
@@ -56,7 +56,7 @@ public struct Observations: Sendable {
 
     /// Lets the trial and each absence count from their agreed starts.
     public mutating func time(_ state: ReplicatedState, _ stopwatch: inout Stopwatch, at now: Instant) {
-        if state.hasTrial, state.provenRevision == state.revision {
+        if state.isTrialTimed {
             trialFor = stopwatch.elapsed(TimedWait(.trial, nil, state.revision), at: now)
         }
         for (node, absence) in absences {

@@ -30,10 +30,6 @@ struct PlanProposal {
     /// What becomes of the ranks of absent nodes.
     var takeovers: [GroupName: Takeover] = [:]
 
-    var isPlanCurrent: Bool {
-        if case .current = outcome { true } else { false }
-    }
-
     var wait: PlanWait? {
         if case .waits(let reason) = outcome { reason } else { nil }
     }

@@ -28,7 +28,19 @@ public struct Preview: Codable, Hashable, Sendable {
         public let afterLoads: Int
     }
 
+    /// These groups must serve for some time before the next step.
+    public struct Trial: Codable, Hashable, Sendable {
+        public let groups: [GroupName]
+        /// The number of steps before it.
+        public let afterSteps: Int
+        public let seconds: Double
+        /// What the way back costs if the first group of each changed role fails meanwhile.
+        public let loads, loadsWithoutAnswer: Int
+    }
+
     public private(set) var steps: [Step] = []
+    /// Nil if the order has no trial.
+    public private(set) var trials: [Trial]?
     /// The smallest number of serving groups of each role, and the number at the end.
     public private(set) var lowest: [RoleCapacity] = []
     public private(set) var final: [RoleCapacity] = []
@@ -81,6 +93,8 @@ public struct Preview: Codable, Hashable, Sendable {
         stuck = run.state.current.filter { run.state.change(of: $0) != nil }.map(\.name)
     }
 
+    private init() {}
+
     /// The course of the repair if a node is lost for good. Without a leader, nothing is repaired.
     init(losing node: NodeID, keepsLeader: Bool, in cluster: SchedulerInput, end: inout ReplicatedState) {
         var run = DryRun(cluster)
@@ -103,10 +117,33 @@ public struct Preview: Codable, Hashable, Sendable {
             // Routers and stores start within seconds, so they finish first and count as no round.
             if run.finishLoads(where: { !$0.isEngine }) { continue }
             let answersDuringLoad = run.answers
-            guard run.finishLoads(where: \.isEngine) else { return }
+            guard run.finishLoads(where: \.isEngine) else {
+                if passTrial(&run) { continue }
+                return
+            }
             run.rounds += 1
             if servesNow, !answersDuringLoad { loadsWithoutAnswer += 1 }
         }
+    }
+
+    /// - Returns: whether groups were on trial.
+    private mutating func passTrial(_ run: inout DryRun) -> Bool {
+        let begin = run.first.now + (.zero - run.state.trialTime)
+        let serving = run.state.firstWithChange.filter(\.takesTraffic)
+        let tried = serving.filter { $0.stageSince ?? begin > begin }.map(\.id)
+        guard !tried.isEmpty, run.lost == nil else { return false }
+        var (failing, wayBack) = (run, Preview())
+        (failing.failed, failing.state.pause) = (serving.map(\.id), nil)
+        wayBack.complete(&failing)
+        let trial = Trial(
+            groups: tried.map(\.group), afterSteps: steps.count, seconds: run.state.timing.settleAfter.inSeconds,
+            loads: wayBack.loads,
+            loadsWithoutAnswer: wayBack.loadsWithoutAnswer)
+        trials = (trials ?? []) + [trial]
+        for id in tried {
+            run.state.update(id) { ($0.stageSince, $0.hasPassed) = (begin, true) }
+        }
+        return true
     }
 
     private mutating func take(_ next: ReplicatedState, in run: inout DryRun) {
@@ -125,7 +162,7 @@ public struct Preview: Codable, Hashable, Sendable {
                 let seconds = [loadSeconds, run.first.state.expectedLoad(of: group)?.inSeconds]
                 loadSeconds = seconds.compactMap { $0 }.max()
             case .admitted(let id): add(.admit, id)
-            case .withdrawn(let id): add(.drain, id)
+            case .withdrawn(let id, nil): add(.drain, id)
             case .ended(let group, let generation, _):
                 let id = InstanceID(group, generation)
                 if before.instance(id)?.stage != .withdrawn { add(.end, id) }
@@ -148,6 +185,8 @@ private struct DryRun {
     /// The times that loads have finished.
     var rounds = 0
     var lost: NodeID?
+    /// The instances that fail in their trial.
+    var failed: [InstanceID] = []
     private var loaded: Set<InstanceID> = []
     private var reconciler = Reconciler()
 
@@ -186,6 +225,10 @@ private struct DryRun {
             facts.isGone = true
             if let lost, let rank = instance.rank(on: lost), instance.isRunning {
                 facts.verdict = .failed(EndCause(.nodeLost(RankPlace(rank, on: lost))), at: nil)
+            }
+            if failed.contains(instance.id) {
+                let problem = RankProblem(RankPlace(.master, on: instance.nodes[0]), .exited, nil)
+                facts.verdict = .failed(EndCause(.rankFailed(problem)), at: nil)
             }
             seen.instances[instance.id] = facts
         }

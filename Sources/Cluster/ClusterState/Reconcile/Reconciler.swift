@@ -51,6 +51,7 @@ public struct Reconciler: Sendable {
         guard let deployment = state.deployment else { return Decision() }
         let situation = Situation(state, deployment, seen, at: now, plans: plans)
         let proposal = PlanRules(situation: situation).propose()
+        if case .current = proposal.outcome { situation.isPlanCurrent = true }
         var decision = Decision()
         for rule in Self.rules(in: situation, proposal) {
             var next = state
@@ -68,15 +69,14 @@ public struct Reconciler: Sendable {
 
     /// All rules, from the highest priority to the lowest.
     private static func rules(in situation: Situation, _ proposal: PlanProposal) -> [Rule] {
-        let isPlanCurrent = proposal.isPlanCurrent
         let health = HealthRules(situation: situation)
         let taints = TaintRules(situation: situation)
         let plan = PlanRules(situation: situation)
-        let rollback = Rollback(situation: situation)
-        let adoption = AdoptionRules(situation: situation, isPlanCurrent: isPlanCurrent)
-        let fallback = FallbackRules(situation: situation, isPlanCurrent: isPlanCurrent)
-        let rollout = Rollout(situation: situation, isPlanCurrent: isPlanCurrent)
-        let launch = LaunchRules(situation: situation, isPlanCurrent: isPlanCurrent, takeovers: proposal.takeovers)
+        let trial = Trial(situation: situation)
+        let adoption = AdoptionRules(situation: situation)
+        let fallback = FallbackRules(situation: situation)
+        let rollout = Rollout(situation: situation)
+        let launch = LaunchRules(situation: situation, takeovers: proposal.takeovers)
         let isPaused = situation.nodes.state.pause != nil
         func unlessPaused(_ rule: @escaping Rule) -> Rule {
             guard isPaused else { return rule }
@@ -86,13 +86,13 @@ public struct Reconciler: Sendable {
             plan.expirePause,
             health.recordProgress,
             health.endDependents,
+            unlessPaused(Rollback(situation: situation).takeBack),
             unlessPaused(health.endFailed),
+            trial.giveBack,
             health.eject,
             health.readmit,
             health.recordAnswers,
             health.improveDiagnoses,
-            rollback.excuseFailures,
-            unlessPaused(rollback.rollBack),
             taints.expireMaintenance,
             taints.followProcesses,
             taints.followGate,
@@ -101,7 +101,7 @@ public struct Reconciler: Sendable {
             { plan.accept(proposal, &$0) },
             adoption.adoptOrphans,
             { $0.forgetRankLimits() },
-            rollback.promote,
+            trial.promote,
             fallback.watchReturn,
             unlessPaused(fallback.returnToWanted),
             unlessPaused(fallback.fallBack),

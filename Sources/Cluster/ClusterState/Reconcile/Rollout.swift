@@ -13,23 +13,14 @@ struct Rollout: Rules {
     typealias Outdated = (instance: Instance, replacement: Replacement)
 
     let situation: Situation
-    private let isPlanCurrent: Bool
-    /// All instances that must be replaced. Each is also in one of the two lists below.
+    /// All instances that must be replaced.
     private(set) var outdated: [Outdated] = []
-    private var endingAtOnce: [Outdated] = []
-    private var needingHandover: [Outdated] = []
 
-    init(situation: Situation, isPlanCurrent: Bool) {
+    init(situation: Situation) {
         self.situation = situation
-        self.isPlanCurrent = isPlanCurrent
         for instance in supervised {
             guard let replacement = dueReplacement(of: instance), !waitsForResume(replacement) else { continue }
             outdated.append((instance, replacement))
-            if endsAtOnce(instance, replacement) {
-                endingAtOnce.append((instance, replacement))
-            } else {
-                needingHandover.append((instance, replacement))
-            }
         }
     }
 
@@ -59,7 +50,7 @@ struct Rollout: Rules {
                 next.end(instance.id, EndCause(.forcedOut(place)), stamp)
             }
         }
-        for (instance, replacement) in endingAtOnce {
+        for (instance, replacement) in outdated.filter(endsAtOnce) {
             let nextPlanMayKeepIt = !isPlanCurrent && replacement.reason.kind == .planChanged
             guard !nextPlanMayKeepIt, obstacle(toReplacing: instance) == nil else { continue }
             next.end(instance.id, EndCause(replacement.reason), stamp)
@@ -131,7 +122,7 @@ struct Rollout: Rules {
         var held: Succession.Held = [:]
         let hasHandover = state.instances.contains { $0.isRetired || $0.isPending }
         if hasHandover || !outdated.isEmpty { advance(&next, &held) }
-        for (instance, _) in endingAtOnce { held[instance.name] = obstacle(toReplacing: instance) }
+        for (instance, _) in outdated.filter(endsAtOnce) { held[instance.name] = obstacle(toReplacing: instance) }
         situation.held = held
     }
 
@@ -141,7 +132,7 @@ struct Rollout: Rules {
             step(&next)
             guard next == state else { return }
         }
-        let retirements = Succession(self).next(among: inTurn(needingHandover), &held)
+        let retirements = Succession(self).next(among: inTurn(outdated.filter { !endsAtOnce($0, $1) }), &held)
         guard !awaitsCauseOfFailure else { return }
         for retirement in retirements { next.take(retirement, stamp) }
     }
@@ -171,101 +162,58 @@ struct Rollout: Rules {
         awaitedRouter(of: old) == nil && !hasFormerRouter(old)
     }
 
-    /// Withdraws or reinstates the retired instances: see `reasonToWithdraw` and `reasonToReinstate`.
+    /// Reinstates or withdraws the retired instances.
     private func handOver(_ next: inout ReplicatedState) {
         for old in state.retired {
             if !old.isRunning, seen[old].isGone { next.forget(old) }
-            if isNeededAgain(old) { next.admit(old.id, stamp) }
-            guard old.takesTraffic, !mayHaveLostNode(old.name) else { continue }
-            if let reason = reasonToWithdraw(old) {
-                next.withdraw(old.id, stamp)
-                if reason == .successorsFail { suspectNodesOfSuccessor(of: old, &next) }
-            } else if let reason = reasonToReinstate(old, in: next) {
-                // After a lost node, the order goes on. After a failure, each retry could cost a prefill group.
-                let hasFailed = state.record(of: old.name).failures > 0
-                if reason == .retryLacksConsent, hasFailed { next.giveUp(old.name, stamp) }
+            if old.stage == .standby, !keepsLoaded(old) { next.withdraw(old.id, stamp) }
+            // The logs of a failed successor count only while it stands for the group.
+            guard old.takesTraffic, seen[old.name].leftovers.isEmpty else { continue }
+            // This loop may just have reinstated another instance of the group.
+            let mayStay = next.record(of: old.name).id == state.record(of: old.name).id
+            if mayStay, isTakenBack(old) {
+                next.reinstate(old, stamp)
+            } else if mustWithdraw(old) {
+                next.withdraw(old.id, asStandby: keepsLoaded(old), stamp)
+            } else if mayStay, getsNoSuccessor(old) {
                 next.reinstate(old, stamp)
             }
         }
     }
 
-    private enum WithdrawalReason {
-        case successorInUse, groupUnwanted, orderedAtOnce, nodesNeeded, successorsFail
+    /// A standby ends early if a role without service needs its nodes.
+    private func keepsLoaded(_ old: Instance) -> Bool {
+        Trial(situation: situation).needsStandby(old) && !lacksNodesForService && !state.delaysService(old)
     }
 
-    private func reasonToWithdraw(_ old: Instance) -> WithdrawalReason? {
-        if let successor = state.current(of: old.name), isInUse(successor), !awaitsTest(successor) {
-            return .successorInUse
-        }
-        if !state.isWanted(old.name) { return .groupUnwanted }
-        if old.retirement?.strategy.isAtOnce == true, !isTakenBack(old) { return .orderedAtOnce }
-        if lacksNodesForService, !freesEnoughNodes(old) { return .nodesNeeded }
-        return hasSuccessorsThatFailBeside(old) ? .successorsFail : nil
+    private func mustWithdraw(_ old: Instance) -> Bool {
+        if let successor = state.current(of: old.name), isInUse(successor), isSound(successor) { return true }
+        if !state.isWanted(old.name) || old.retirement?.strategy.isAtOnce == true { return true }
+        return lacksNodesForService && !freesEnoughNodes(old)
     }
 
-    /// Whether the revision works, but not on the spares. The next successor may then have the nodes of `old`.
-    private func hasSuccessorsThatFailBeside(_ old: Instance) -> Bool {
-        let record = state.record(of: old.name)
-        guard state.haveSuccessorsUsedBudget(old) else { return false }
-        guard !record.hasCurrent, state.pause == nil, !Succession(self).lacksConsent(toRetry: old) else { return false }
-        let worksInPeer = state.current.contains {
-            $0.role == old.role && $0.revision == state.revision && isInUse($0) && hasAnswered($0)
-        }
-        return worksInPeer && old.nodes.allSatisfy { state.cordon(of: $0) == nil }
+    /// False with a finding, and while the newest test has no answer yet, as after a cut of the network.
+    private func isSound(_ successor: Instance) -> Bool {
+        let verdict = seen[successor].verdict
+        guard successor.role.isEngine, [.busy, .saturated].contains(verdict.tests) else { return verdict.isHealthy }
+        return situation.hasPassed(timing.obstacleLimit, timeInStage(successor))
     }
 
-    /// The logs may name no node. The group would then stay on the nodes on which it keeps failing.
-    private func suspectNodesOfSuccessor(of old: Instance, _ next: inout ReplicatedState) {
-        let lastFailure = state.record(of: old.name).ends.all.last { $0.cause == .failure }
-        guard let nodes = lastFailure?.evidence?.nodes else { return }
-        guard !state.suspicion(at: stamp.time).suspects.contains(where: nodes.contains) else { return }
-        next.makeSuspects(nodes, of: old.name, at: stamp.time)
-    }
-
-    /// Whether the newest test of a successor has no answer yet, as after a cut of the network.
-    private func awaitsTest(_ successor: Instance) -> Bool {
-        guard successor.role.isEngine, [.busy, .saturated].contains(seen[successor].verdict.tests) else { return false }
-        return !situation.hasPassed(timing.obstacleLimit, timeInStage(successor))
-    }
-
-    /// Whether a withdrawn engine is all that its role has, because its successor has failed before the drain.
-    private func isNeededAgain(_ old: Instance) -> Bool {
-        guard old.stage == .withdrawn, old.role.isEngine, state.record(of: old.name).failureOfLatest != nil else {
-            return false
-        }
-        let fitsIn = state.workers.allSatisfy { $0.role != old.role && state.canPair(old, $0) }
-        return fitsIn && reasonToWithdraw(old) == nil && !Succession(self).isInTheWay(old)
-    }
-
-    private enum ReinstatementReason {
-        case orderTakenBack, noSuccessorPossible, nodesOfSuccessorNeeded, retryLacksConsent
-    }
-
-    private func reasonToReinstate(_ old: Instance, in next: ReplicatedState) -> ReinstatementReason? {
-        let successor = state.current(of: old.name)
-        let successorServes = successor?.takesTraffic == true
-        // `handOver` may just have reinstated another retired instance of this group in `next`.
-        let isSameSuccessor = next.current(of: old.name)?.id == successor?.id
-        if !successorServes, isSameSuccessor {
-            if isTakenBack(old) { return .orderTakenBack }
-            if cannotBeReplaced(old) { return .noSuccessorPossible }
-            if lacksNodesForService { return .nodesOfSuccessorNeeded }
-        }
-        return Succession(self).lacksConsent(toRetry: old) ? .retryLacksConsent : nil
-    }
-
-    private func cannotBeReplaced(_ old: Instance) -> Bool {
-        guard let planned = state.plan?.group(old.name) else { return true }
+    /// A successor gets one attempt beside its predecessor. It gets none if a role needs its nodes.
+    private func getsNoSuccessor(_ old: Instance) -> Bool {
+        guard state.current(of: old.name)?.takesTraffic != true else { return false }
+        guard let planned = state.plan?.group(old.name), !state.hasLostSuccessor(old) else { return true }
         // A later plan may put the successor of a router at the very address on which that router listens.
         let hasSameAddress = planned.http == old.assignment.http && planned.ranks == old.assignment.ranks
-        if old.role == .router, hasSameAddress { return true }
-        return state.isOptional(old) && state.record(of: old.name).isGivenUp
+        return old.role == .router && hasSameAddress || lacksNodesForService
     }
 
-    /// Whether the order for which an instance retired was taken back.
+    /// Whether the order for which an instance retired was taken back. A successor that serves as wanted stays.
     private func isTakenBack(_ old: Instance) -> Bool {
+        let successor = state.current(of: old.name)
+        if successor?.takesTraffic == true, successor?.revision == state.revision { return false }
         switch old.retirement?.reason {
-        case .decodeRankLimit where state.isDecodeDown || !state.outdatedDecodes.isEmpty: return false
+        case .decodeRankLimit where state.needsNewDecode: return false
         // A router also restarts without an order, for its key.
         case .restarted where old.role == .router: return false
         case .deploymentChanged, .drained, .decodeRankLimit, .restarted:
@@ -273,9 +221,6 @@ struct Rollout: Rules {
             let mustMove = isDrained || state.faultyRank(of: old.assignment) != nil
             let mustRestart = old.pairing.isAtRankLimit || old.restartOrder != nil
             return old.revision == state.revision && !mustMove && !mustRestart
-        // A removed node may be a member again. Nothing else would end the attempts to leave it.
-        case .planChanged where state.hasFailed(old.name):
-            return plan(afterChange: { $0.reinstate(old, stamp) }).group(old.name) == old.assignment
         default: return false
         }
     }
@@ -310,23 +255,10 @@ struct Rollout: Rules {
         }
         let compatible = ready.filter { new in workers.allSatisfy { state.canPair(new, $0) } }
         if compatible.isEmpty {
-            switchTraffic(from: workers, to: ready, &next)
+            next.switchTraffic(to: ready, stamp, keepsLoaded: keepsLoaded)
         } else {
             for new in compatible { next.admit(new.id, stamp) }
         }
-    }
-
-    /// Admits `ready`, and withdraws in the same step the `workers` that cannot pair with them. A cluster that serves
-    /// waits until each role would still have a group.
-    private func switchTraffic(from workers: [Instance], to ready: [Instance], _ next: inout ReplicatedState) {
-        let conflicts = workers.filter { old in ready.contains { !state.canPair($0, old) } }
-        let others = workers.filter { old in !conflicts.contains { $0.id == old.id } }
-        guard (ready + others).canServe || !state.isServing else { return }
-        for old in conflicts {
-            next.retire(old.id, for: state.change(of: old) ?? Replacement(.deploymentChanged), stamp)
-        }
-        for new in ready { next.admit(new.id, stamp) }
-        for old in conflicts { next.withdraw(old.id, stamp) }
     }
 }
 

@@ -166,8 +166,8 @@ public struct SchedulerInput: Sendable {
         Set(seen.orphans.filter { $0.id.group.role?.isEngine == true }.flatMap(\.holders.values))
     }
 
-    /// The nodes of retired engines that still serve. A removed group counts too, as long as no group that stays in its
-    /// role serves.
+    /// The nodes of predecessors and standbys. A removed group counts too, as long as no group that stays in its role
+    /// serves.
     private var reservedNodes: Set<NodeID> {
         let serving = state.instances.filter { $0.takesTraffic && $0.role.isEngine }
         let needed = serving.filter { engine in
@@ -177,7 +177,7 @@ public struct SchedulerInput: Sendable {
             guard isRemoved else { return false }
             return !serving.contains { !$0.isRetired && $0.role == engine.role && $0.assignment.index < count }
         }
-        return Set(needed.flatMap(\.nodes))
+        return Set((needed + state.instances.filter { $0.stage == .standby }).flatMap(\.nodes))
     }
 
     // MARK: - Groups
@@ -189,7 +189,7 @@ public struct SchedulerInput: Sendable {
         func routers(_ instances: [Instance]) -> [Assignment] {
             instances.filter { $0.role == .router }.map(\.assignment)
         }
-        let handingOver = state.retired.filter(\.takesTraffic)
+        let handingOver = state.instances.filter(\.reservesNodes)
         var holdings = Holdings(state.plan)
         holdings.isStoreShared = state.sharesStore
         holdings.mayBorrow = handingOver.allSatisfy { $0.retirement?.strategy.mayBorrow ?? true }
@@ -207,7 +207,8 @@ public struct SchedulerInput: Sendable {
             if let current, held.isAssigned, current.role != .store {
                 holdings.groups[index].nodes = nodes(of: current, planned: held.nodes, eligibility)
             } else if current == nil, held.group.role?.isEngine == true {
-                let givesWay = !held.isAssigned || state.servingPredecessor(of: held.group) != nil
+                let givesWay =
+                    !held.isAssigned || handingOver.contains { $0.name == held.group || $0.stage == .standby }
                 holdings.groups[index].nodes = held.nodes.map { node in
                     guard let node, !orphaned.contains(node) else { return nil }
                     if state.cordon(of: node)?.isDraining == true { return nil }

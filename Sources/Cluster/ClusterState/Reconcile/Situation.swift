@@ -9,6 +9,8 @@ import Supervision
 final class Situation {
     let nodes: SchedulerInput
     let deployment: Deployment
+    /// Whether the scheduler would make the agreed plan again. It is set before the rules run.
+    var isPlanCurrent = false
     /// A cache. It changes no result of `schedule`.
     private(set) var plans: KnownPlans
 
@@ -56,6 +58,7 @@ extension Rules {
     var seen: Observations { situation.nodes.seen }
     var stamp: Stamp { situation.nodes.stamp }
     var deployment: Deployment { situation.deployment }
+    var isPlanCurrent: Bool { situation.isPlanCurrent }
     var timing: Timing { situation.deployment.policy.timing }
     /// The engine roles of `deployment`.
     var roles: [Role] { deployment.profile.roles.map(\.role) }
@@ -112,7 +115,7 @@ extension Rules {
         return !situation.hasCome(end.time + timing.stableView)
     }
 
-    /// Whether a rollback or a fallback may be only seconds away. Nothing that it would take back begins meanwhile.
+    /// Whether a fallback may be only seconds away. Nothing that it would take back begins meanwhile.
     var awaitsCauseOfFailure: Bool { plannedGroups.contains { mayHaveLostNode($0.name) } }
 
     /// Whether the deadline of a wait has come. The status shows the same deadline.
@@ -124,11 +127,6 @@ extension Rules {
 
     /// How long an instance has been in its stage.
     func timeInStage(_ instance: Instance) -> Duration { stamp.time - (instance.stageSince ?? stamp.time) }
-
-    /// How long an instance has served since its revision has done so with all groups.
-    func timeOnTrial(_ instance: Instance) -> Duration {
-        state.hasTrial ? min(seen.trialFor, timeInStage(instance)) : timeInStage(instance)
-    }
 
     /// The plan that would follow from a change of the state.
     func plan(afterChange change: (inout ReplicatedState) -> Void) -> Plan {

@@ -86,20 +86,6 @@ extension Succession {
         return strategy.mayInterrupt ? nil : .interruption
     }
 
-    /// Whether another decode successor would end the last prefill group, because that has met the ranks of a failed
-    /// one.
-    func lacksConsent(toRetry decode: Instance) -> Bool {
-        guard decode.role == .decode, decode.retirement?.strategy.mayInterrupt == false else { return false }
-        guard state.record(of: decode.name).failureOfLatest != nil else { return false }
-        let prefills = state.current.filter {
-            $0.takesTraffic && $0.role == .prefill && state.plan?.group($0.name) != nil
-        }
-        let ranks = state.ranksOfNextLaunch(of: decode.assignment)
-        guard prefills.count == 1, let limit = state.rankLimit(of: prefills[0], meeting: ranks) else { return false }
-        let prefill: Outdated = (prefills[0], Replacement(limit))
-        return room(for: [Retirement(prefill, keepsTraffic: true)]) == .lacking
-    }
-
     /// One group of each role starts beside the obsolete ones. The others keep their traffic until these take it.
     func firstOfNewRevision(among obsolete: [Outdated], _ held: inout Held) -> [Retirement] {
         guard !obsolete.isEmpty else { return [] }
@@ -204,10 +190,7 @@ extension Succession {
     /// turn.
     private var firstLoadOnSpares: [Retirement]? {
         guard state.hasTrial, !state.workers.contains(where: \.isRetired) else { return nil }
-        let hasTrialBegun = state.current.contains {
-            $0.role.isEngine && $0.revision == state.revision && state.isOnTrial($0.assignment)
-        }
-        guard !hasTrialBegun else { return nil }
+        guard !state.current.contains(where: { $0.role.isEngine && state.hasChange($0) }) else { return nil }
         // Prefill comes first, because a decode successor counts towards the limit of MemFabric.
         for (old, replacement) in rollout.outdated.reversed() {
             guard old.role.isEngine, old.takesTraffic, replacement.reason == .deploymentChanged else { continue }

@@ -100,6 +100,7 @@ struct Succession: Rules {
 
     /// The instances that retire now to make way for a successor.
     private func replacement(of outdated: [Outdated], _ held: inout Held) -> [Retirement] {
+        holdFollowers(among: outdated, &held)
         let candidates = withoutObstacle(outdated, &held)
         if changesLayout { return interruption(candidates, &held) }
         let engines = candidates.filter { $0.instance.role != .router }
@@ -108,6 +109,15 @@ struct Succession: Rules {
         let first = firstOfNewRevision(among: obsolete, &held)
         guard first.isEmpty else { return first }
         return nextInTurn(among: candidates, engines: engines, &held)
+    }
+
+    /// No other engine gets a new revision while one is on trial, or after a failure in a rollout without a trial.
+    private func holdFollowers(among outdated: [Outdated], _ held: inout Held) {
+        let onTrial = Trial(situation: situation).onTrial.first { $0.role.isEngine && $0.takesTraffic }
+        guard state.isServing, let awaited = onTrial?.name ?? state.groupThatHaltsRollout else { return }
+        for (old, replacement) in outdated where replacement.reason == .deploymentChanged && old.role.isEngine {
+            if !isInTheWay(old) { held[old.name] = .steadiness(of: awaited) }
+        }
     }
 
     /// Holds the instances whose successors cannot start, and returns those that are not held.
@@ -182,13 +192,9 @@ struct Succession: Rules {
         let awaited = awaitedRoles(of: next, isRollout: isRollout)
         for other in plannedGroups where other.name != next.instance.name {
             guard awaited.contains(other.role), state.isWanted(other.name), !isLeftBehind(other) else { continue }
-            let current = state.current(of: other.name)
-            let isInUse = if let current { rollout.isInUse(current) } else { false }
+            let isInUse = state.current(of: other.name).map(rollout.isInUse) == true
             if isChanging(other.name) { return .service(of: other.name) }
             if !isInUse, isRollout || isDownByOrder(other.name) { return .service(of: other.name) }
-            if isRollout, let current, hasJustRecovered(current) {
-                return .steadiness(of: other.name)
-            }
         }
         return state.servingPredecessor(of: next.instance.name).map { .service(of: $0.name) }
     }
@@ -214,7 +220,7 @@ struct Succession: Rules {
         if let new = state.current(of: group), new.takesTraffic, rollout.awaitedRouter(of: new) != nil {
             return true
         }
-        return state.servingPredecessor(of: group) != nil && !state.record(of: group).isGivenUp
+        return state.servingPredecessor(of: group) != nil
     }
 
     /// Other groups do not wait for a group that keeps failing or has lost a node, because it may be gone for long.
@@ -226,15 +232,5 @@ struct Succession: Rules {
         let isDown = group.role == .router ? !hasLoaded : record.needsTest
         guard isDown else { return false }
         return state.restartHistory.sinceServed(group).first?.kind != .nodeLost
-    }
-
-    /// Whether an instance of the new revision follows a failure, and has served too briefly to be trusted.
-    private func hasJustRecovered(_ instance: Instance) -> Bool {
-        guard instance.revision == state.revision else { return false }
-        guard instance.hasLoaded else { return false }
-        let restart = state.restartHistory.record(of: instance.name, launched: instance.generation)
-        guard restart?.kind == .failure else { return false }
-        let servesFor = max(timeInStage(instance), seen[instance].verdict.steadyFor ?? .zero)
-        return !isOver(.steadiness(of: instance.name), of: instance.name, after: servesFor)
     }
 }

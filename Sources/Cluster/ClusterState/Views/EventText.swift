@@ -21,13 +21,14 @@ extension ClusterEvent {
         case .undone(let revision, let restored, let id, let reason):
             """
             revision \(revision) is rolled back, and the deployment of revision \(restored) is in force again: \
-            \(id.group) failed: \(reason.text)
+            \(id.group) failed: \(reason.textWithNode)
             """
         case .retired(_, let reason): reason.text
         case .admitted(let id) where id.group.role == .router: "the address of the service has moved to \(id.group)"
         case .admitted(let id): "\(id.group) gets requests"
         case .ejected(let id, let finding): "\(id.group) gets no requests: \(finding.presentText)"
-        case .withdrawn(let id):
+        case .withdrawn(let id, true): "this generation of \(id.group) gets no new requests, and stays loaded"
+        case .withdrawn(let id, _):
             "this generation of \(id.group) gets no new requests, and ends after its last one"
         case .reinstated(let id): "this generation of \(id.group) stays"
         case .rolloutAtOnce(let profile):

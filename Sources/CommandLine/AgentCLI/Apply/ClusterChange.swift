@@ -98,7 +98,7 @@ struct ClusterChange {
         let run = try FleetRun(plan, on: nodes, invocation)
         let isOrder =
             plan.steps.contains(.deploy) || invocation.isJSON || arguments.has(.preview)
-            || arguments.has(.atOnce)
+            || arguments.has(.atOnce) || arguments.has(.noTrial)
         if !plan.changes.isEmpty {
             console.warn(
                 plan.facts.silent.map(\.node).uniqued.map {
@@ -261,6 +261,8 @@ extension ControlClient {
 
 extension Invocation {
     fileprivate var strategy: Strategy {
-        Strategy(isAtOnce: arguments.has(.atOnce), mayBorrow: !arguments.has(.noBorrow))
+        var strategy = Strategy(isAtOnce: arguments.has(.atOnce), mayBorrow: !arguments.has(.noBorrow))
+        if arguments.has(.noTrial) { strategy.skipsTrial = true }
+        return strategy
     }
 }

@@ -228,16 +228,22 @@ final class FleetRun {
     }
 
     private func awaitGroups() throws -> ExitCode {
+        // The cluster warns of its rollback until it gets a deployment.
+        if cluster?.state.isRolledBack == true { return try deploy() }
         try awaitScripts()
         guard waits else { return .success }
         if plan.lacksNodes, !plan.facts.silent.isEmpty {
             console.out("the groups start when enough nodes answer")
             return .success
         }
+        let (revision, status) = (try invocation.awaitOrders(), try control.status())
         let goal = RolloutGoal(
-            revision: try invocation.awaitOrders(), rolledBackBefore: try control.status().undone?.revision,
-            isFirstStart: cluster?.state.provenRevision ?? 0 == 0)
-        return try invocation.wait(for: goal, within: invocation.waitLimit(), settling: .seconds(1))
+            revision: revision, rolledBackBefore: status.undone?.revision,
+            isFirstStart: cluster?.state.provenRevision ?? 0 == 0,
+            groupsBefore: status.trial == nil ? [] : status.allGroups.map(\.name))
+        let code = try invocation.wait(for: goal, within: invocation.waitLimit(), settling: .seconds(1))
+        if code == .failure { invocation.takeBack(plan.target, to: nil) }
+        return code
     }
 
     /// The launch gate keeps the groups from dies that SGLang holds. The operator decides when that service ends.

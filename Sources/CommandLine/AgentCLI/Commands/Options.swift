@@ -32,6 +32,7 @@ extension OptionSpec {
     static let atOnce = OptionSpec(
         "at-once", "end the groups now, without a successor and without finishing their requests")
     static let noBorrow = OptionSpec("no-borrow", "never stop a group of another role to get nodes for a successor")
+    static let noTrial = OptionSpec("no-trial", "keep the change, also if it fails or is much slower")
     static let preview = OptionSpec("dry-run", "show the steps and what they cost; change nothing")
 
     static let confirmed = OptionSpec(

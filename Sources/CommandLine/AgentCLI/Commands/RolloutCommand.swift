@@ -119,13 +119,14 @@ extension Invocation {
             if case .undoes = $0 { !isUndo } else { true }
         }
         let body = OrderBody(deployment: deployment)
-        let question = OrderBody(deployment: deployment, dryRun: true)
+        var question = OrderBody(deployment: deployment, dryRun: true)
         // An old file can take back changes that its user does not know of.
         let difference = Result<DeploymentDifference, any Error> {
             try control.post("/v1/diff", question)
         }
         let before = try? control.deployment()
         if arguments.has(.preview) {
+            if arguments.has(.noTrial) { question.noTrial = true }
             let steps: PreviewAnswer = try control.post("/v1/apply", question)
             let answer = try difference.get()
             let heading = try control.status().heading
@@ -138,39 +139,67 @@ extension Invocation {
             return arguments.has(.exitCode) && deployment != before ? .notReady : .success
         }
         let settings = (try? difference.get()).map { DifferenceView(answer: $0).settings } ?? []
-        let code = try order("/v1/apply", body, settings: settings, stepsBack: stepsBack) { _, old, revision in
-            try whenAgreed()
-            return RolloutGoal(revision: revision, rolledBackBefore: old.undone?.revision, fallbackBefore: old.fallback)
-        } afterYes: {
-            try (lock ?? takeLock)()
-            guard let shown = state?.wantedRevision?.number else { return }
-            guard try control.state().wantedRevision?.number == shown else {
-                throw CommandFailure.outdatedPreview
+        var isGiven = false
+        let result = Result {
+            try order("/v1/apply", body, settings: settings, stepsBack: stepsBack) { _, old, revision in
+                isGiven = true
+                try whenAgreed()
+                let isChange = old.profile != nil && deployment != before || old.trial != nil
+                return RolloutGoal(
+                    revision: revision, rolledBackBefore: old.undone?.revision, fallbackBefore: old.fallback,
+                    groupsBefore: isChange ? old.allGroups.map(\.name) : [])
+            } afterYes: {
+                try (lock ?? takeLock)()
+                guard let shown = state?.wantedRevision?.number else { return }
+                guard try control.state().wantedRevision?.number == shown else {
+                    throw CommandFailure.outdatedPreview
+                }
             }
         }
+        if isGiven, (try? result.get()) ?? .failure == .failure {
+            takeBack(deployment, to: deployment == before ? nil : before)
+        }
+        let code = try result.get()
         // The order usually fails for the same reason, and tells it.
         if case .failure(let error) = difference {
             console.warn(["the changed settings could not be shown: \(error)"])
         }
-        // A fallback must not become the wanted deployment. The leader takes such a change back by itself.
-        if code == .failure, (try? control.status())?.service.cause != .fallback, let before, deployment != before {
-            try takeBack(deployment, to: before)
-        }
         return code
     }
 
-    /// A change that the launch gate has refused would otherwise go on, with its outage, when nobody expects it.
-    private func takeBack(_ refused: Deployment, to before: Deployment) throws {
-        let status = try control.status()
-        let isHeld = status.serving == true || status.takesRequests && status.rollout != nil
-        guard try control.deployment() == refused, isHeld else {
-            return
+    /// A change that `apply` has given up would otherwise go on when nobody expects it.
+    func takeBack(_ refused: Deployment, to before: Deployment?) {
+        do { try orderWayBack(from: refused, to: before) } catch {
+            console.warn(["the change could not be taken back, so it goes on: \(error)"])
         }
-        let back: PreviewAnswer = try control.post("/v1/apply", OrderBody(deployment: before, dryRun: true))
-        guard back.preview.loads == 0, !back.preview.interrupts else { return }
-        let _: OrderAnswer = try control.post("/v1/apply", OrderBody(deployment: before))
-        console.complain(
-            "no group has changed, so the change is taken back. Remove the cause, and apply it again with --step-back")
+    }
+
+    /// A change without a trial goes back to `before` only if that costs nothing.
+    private func orderWayBack(from refused: Deployment, to before: Deployment?) throws {
+        let (state, status) = (try control.state(), try control.status())
+        guard let wanted = state.wantedRevision, wanted.deployment == refused, !state.isRolledBack else { return }
+        var back = OrderBody(deployment: before, dryRun: true)
+        if state.hasTrial {
+            // The old key may have leaked.
+            back.deployment = state.lastGood?.deployment.keepingKey(of: refused)
+            back.interrupt = wanted.strategy.mayInterrupt || !status.takesRequests
+        } else {
+            guard before != nil else { return }
+            // A fallback must not become the wanted deployment.
+            let mayGoBack =
+                status.takesRequests && status.service.cause != .fallback && wanted.strategy.skipsTrial != true
+            guard mayGoBack, try isFree(back) else {
+                return console.complain("the change has no trial, so it stays in force")
+            }
+        }
+        back.dryRun = nil
+        let _: OrderAnswer = try patiently { try control.post("/v1/apply", back) }
+        console.complain("the change is taken back. Remove the cause, and apply it again with --step-back")
+    }
+
+    private func isFree(_ dryRun: OrderBody) throws -> Bool {
+        let answer: PreviewAnswer = try control.post("/v1/apply", dryRun)
+        return answer.preview.loads == 0 && !answer.preview.interrupts
     }
 
     /// The deployment of another cluster would run here too, but this is certainly a mistake.
@@ -264,11 +293,12 @@ extension CommandSpec {
             --yes does not agree to that.
 
             The changed groups are replaced as by `glm-agent restart`, one after the other. A group whose environment
-            and command stay the same continues to run. If the change fails before its first right answer, it is
-            rolled back, and the command ends with the cause and exit code 1. Ctrl-C ends the waiting,
-            not the change.
+            and command stay the same continues to run. The first new group of a role is on trial for `settle_after`,
+            and its old group stays loaded if the nodes allow it. The first failure takes the change back. Exit code 0
+            means that the change is good, and 1 that it is taken back. Ctrl-C, --timeout and --no-wait end only the
+            waiting.
             """,
-        options: OptionSpec.replacing + [.removeNodes, .stepBack, .ssh, .exitCode, .revision, .undo],
+        options: OptionSpec.replacing + [.noTrial, .removeNodes, .stepBack, .ssh, .exitCode, .revision, .undo],
         positionals: [
             PositionalSpec(
                 "FILE", optional: true, completion: .file, "agent.yaml or a deployment; - is standard input"),

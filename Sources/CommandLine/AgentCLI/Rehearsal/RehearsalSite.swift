@@ -93,6 +93,7 @@ struct RehearsalSite {
               backoff_initial: 500ms
               backoff_limit: 10s
               plan_grace: 10s
+              settle_after: 30s
 
             """
     }

@@ -18,10 +18,14 @@ struct PreviewView {
         let rows: [(String, String?)] = [
             ("loads", loads), ("routers", routers), ("lowest capacity", capacity(preview.lowest)),
             ("capacity afterwards", preview.final == preview.lowest ? nil : capacity(preview.final)),
-            ("without an answer", outage),
+            ("without an answer", outage), ("if the trial fails", wayBack),
             ("stays as it is", stuck.isEmpty ? nil : "\(stuck), for lack of nodes"),
         ]
-        let steps = preview.steps.enumerated().map { "\($0 + 1). \(describe($1))" }
+        var lines = preview.steps.map(describe)
+        for trial in (preview.trials ?? []).reversed() {
+            lines.insert(describe(trial), at: min(max(trial.afterSteps, 0), lines.count))
+        }
+        let steps = lines.enumerated().map { "\($0 + 1). \($1)" }
         let facts = rows.compactMap { name, value in value.map { "\(name.padded(to: 19))  \($0)" } }
         return ((steps.isEmpty ? ["no group starts or ends"] : steps) + facts).text
     }
@@ -35,6 +39,26 @@ struct PreviewView {
         case .drain: "\(step.group) on \(nodes) finishes its requests, and ends"
         case .end: "\(step.group) on \(nodes) ends; its requests in flight fail"
         }
+    }
+
+    private func describe(_ trial: Preview.Trial) -> String {
+        "the change is on trial in \(trial.groups.map(\.name).joined(separator: ", ")) for "
+            + shortDuration(.seconds(trial.seconds))
+    }
+
+    /// That of the trial which costs most.
+    private var wayBack: String? {
+        let worst = preview.trials?.max { ($0.loadsWithoutAnswer, $0.loads) < ($1.loadsWithoutAnswer, $1.loads) }
+        guard let worst else { return nil }
+        guard worst.loadsWithoutAnswer > 0 else {
+            return "old groups take the requests within seconds; \(counted(worst.loads, "load"))"
+        }
+        return screen.styled("no answer for \(time(of: worst.loadsWithoutAnswer))", .bad)
+    }
+
+    private func time(of loads: Int) -> String {
+        let time = preview.loadSeconds.map { "about \(shortDuration(.seconds($0 * Double(loads)))), " }
+        return "\(time ?? "")the time of \(counted(loads, "load"))"
     }
 
     private var loads: String {
@@ -68,13 +92,10 @@ struct PreviewView {
             return screen.styled("always at the old endpoint \(old)", .bad)
         }
         let count = preview.loadsWithoutAnswer
-        let time = preview.loadSeconds.map {
-            "about \(shortDuration(.seconds($0 * Double(count)))), "
-        }
         let text =
             !preview.servesAtEnd
             ? "until another order ends it"
-            : count == 0 ? "some seconds" : "\(time ?? "")the time of \(counted(count, "load"))"
+            : count == 0 ? "some seconds" : time(of: count)
         let waits = count > 0 && preview.servesAtEnd && preview.steps.contains { $0.kind == .drain }
         let drain = ", plus the time that running requests need; --at-once cuts them"
         return screen.styled(text + (waits ? drain : ""), .bad)

@@ -25,6 +25,9 @@ extension OptionSpec {
 }
 
 extension Invocation {
+    static let trialGoesOn =
+        "the change goes on by itself, and is taken back at its first failure. `glm-agent status` shows its trial"
+
     /// Shows the preview of an order, asks if it interrupts the service, gives it, and waits until its goal is reached.
     /// `goal` makes the goal from the answer, the status before the order, and the revision after it. Without one, the
     /// command does not wait.
@@ -37,6 +40,7 @@ extension Invocation {
         let limit = try waitLimit()
         var body = order
         (body.atOnce, body.noBorrow) = (arguments.has(.atOnce), arguments.has(.noBorrow))
+        if arguments.has(.noTrial) { body.noTrial = true }
         body.dryRun = true
         let before = try control.status()
         let dryRun: PreviewAnswer = try patiently(
@@ -69,7 +73,8 @@ extension Invocation {
         let answer: OrderAnswer = try control.post(path, body)
         let agreed = JSONValue(merging: answer, dryRun)
         guard let goal, !arguments.has(.noWait) else {
-            return show(agreed) { _ in answer.text + "\n" }
+            let trial = dryRun.preview.trials == nil ? "" : "\(Self.trialGoesOn)\n"
+            return show(agreed) { _ in answer.text + "\n" + trial }
         }
         prose?.out(answer.text)
         let revision = try awaitOrders()
@@ -96,15 +101,21 @@ extension Invocation {
     ) throws -> ExitCode {
         var status: ClusterStatus?
         var lastHeard = currentInstant()
+        // Nobody could take the change back without an agent or a leader, so its trial is awaited through their loss.
+        var awaitsTrial: Bool { goal is RolloutGoal && status?.trial != nil }
+        defer { InterruptNote.set(false) }
         let ending = try follow(within: limit, settling: settling, stallTimeout: stallTimeout) {
             do {
                 let seen = try control.status()
                 status = seen
                 lastHeard = currentInstant()
-                return seen.missingLeader.map { GoalState(pending: [$0]) } ?? goal.progress(at: seen)
+                InterruptNote.set(awaitsTrial)
+                guard var missing = seen.missingLeader else { return goal.progress(at: seen) }
+                if awaitsTrial { missing.obstacle = nil }
+                return GoalState(pending: [missing])
             } catch let error as CommandFailure {
                 // A restarted agent answers again within seconds.
-                guard error.mayPass, currentInstant() - lastHeard < Follower.stallTimeout else {
+                guard error.mayPass, awaitsTrial || currentInstant() - lastHeard < Follower.stallTimeout else {
                     throw error
                 }
                 return GoalState(pending: [Pending(subject: "the agent", state: "does not answer")])
@@ -123,6 +134,7 @@ extension Invocation {
             }
         case .impossible(let text), .late(let text):
             console.complain(text)
+            if ending.exitCode == .timedOut, awaitsTrial { console.complain(Self.trialGoesOn) }
             outcome = Outcome(done: false, why: text)
         }
         show(JSONValue(merging: answer, outcome, status.flatMap(goal.report))) { _ in "" }
@@ -161,6 +173,25 @@ extension Invocation {
             if let ending = follower.ending(at: currentInstant()) { return ending }
             view.wait(.milliseconds(250))
         }
+    }
+}
+
+/// Says at Ctrl-C and at SIGTERM that a change goes on. The signal then ends the program as usual.
+private enum InterruptNote {
+    static func set(_ isWanted: Bool) {
+        for number in [SIGINT, SIGTERM] {
+            let old = signal(number, isWanted ? { InterruptNote.tell($0) } : SIG_DFL)
+            // A shell lets the commands that it starts in the background ignore Ctrl-C.
+            if unsafeBitCast(old, to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self) { signal(number, SIG_IGN) }
+        }
+    }
+
+    /// A handler of signals may not allocate, so the text is static.
+    private static func tell(_ number: Int32) {
+        let text: StaticString = "\nglm-agent: only the waiting has ended. The change and its trial go on\n"
+        _ = write(STDERR_FILENO, text.utf8Start, text.utf8CodeUnitCount)
+        signal(number, SIG_DFL)
+        raise(number)
     }
 }
 

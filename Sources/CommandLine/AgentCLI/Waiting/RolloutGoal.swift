@@ -1,4 +1,5 @@
-// The goals of `glm-agent apply`, `scale` and `restart`: everything runs as ordered, and no predecessor is left.
+// The goals of `glm-agent apply`, `scale` and `restart`: everything runs as ordered, no predecessor is left, and the
+// trial is over.
 
 import Base
 import ClusterState
@@ -17,6 +18,8 @@ struct RolloutGoal: Goal {
     var isFirstStart = false
     /// The fallback that ran before this order.
     var fallbackBefore: ClusterStatus.Fallback?
+    /// The groups before a change. Once that is good, it does not fail for a later trouble of theirs.
+    var groupsBefore: [String] = []
 
     func progress(at status: ClusterStatus) -> GoalState {
         if let undone = status.undone, undone.revision != rolledBackBefore {
@@ -38,8 +41,11 @@ struct RolloutGoal: Goal {
         }
         var progress = ServingGoal(skipsStopped: true).progress(at: status)
         progress.warnings = status.groups.flatMap(\.gate).softwareRisks
+        let isGood = status.trial == nil && status.rollout == nil && status.serving == true
+        let stuck = progress.pending.filter { isGood && $0.obstacle != nil }.map(\.subject).filter(
+            groupsBefore.contains)
         let failing = status.groups.filter {
-            $0.failedBeforeChange == true && $0.state != .ready && status.takesRequests
+            $0.failedBeforeChange == true && $0.state != .ready && status.takesRequests || stuck.contains($0.name)
         }.map(\.name)
         progress.pending.removeAll { failing.contains($0.subject) }
         progress.addRollout(of: status)
@@ -50,6 +56,7 @@ struct RolloutGoal: Goal {
                 Pending(subject: $0.name, state: "waits for its first right answer, behind the requests of users")
             }
         }
+        progress.addTrial(of: status)
         let awaited = status.allGroups.filter { group in
             isFirstStart
                 && group.gate.contains {
@@ -79,8 +86,8 @@ struct RolloutGoal: Goal {
         }
         if !failing.isEmpty {
             progress.hasExceptions = true
-            progress.done =
-                "done, except for what was failing before: \(failing.joined(separator: ", ")). See: glm-agent why"
+            let names = failing.joined(separator: ", ")
+            progress.done = "done, except for what does not serve: \(names). See: glm-agent why"
         }
         return progress
     }
@@ -145,6 +152,20 @@ extension ClusterStatus {
 }
 
 extension GoalState {
+    /// While the first groups serve their time, all that waits for them is one line.
+    fileprivate mutating func addTrial(of status: ClusterStatus) {
+        guard let trial = status.trial else { return }
+        let started = status.allGroups.filter { $0.state != .stopped }.map(\.role)
+        guard status.wanted != .stopped, status.allGroups.allSatisfy({ started.contains($0.role) }) else {
+            return warnings.append("the change has its trial when all roles are started")
+        }
+        guard pending.isEmpty || trial.until != nil else { return }
+        let serving = status.allGroups.filter { $0.availability.serving == true || $0.availability.unplaced }
+        let troubled = status.allGroups.filter { $0.state == .degraded || !serving.contains($0) }.map(\.name)
+        pending.removeAll { !troubled.contains($0.subject) }
+        pending.insert(Pending(subject: "the change", state: trial.text.printable), at: 0)
+    }
+
     /// Adds the predecessors, and the groups whose turn has not come yet.
     mutating func addRollout(of status: ClusterStatus) {
         guard let rollout = status.rollout else { return }

@@ -71,6 +71,14 @@ public struct Canary: Hashable, Sendable {
 
     func sides(of route: CanaryRoute) -> [Subject] { route.engines.compactMap { subjects[$0] } }
 
+    /// The time of the fastest short test through an engine. A route does not count if its partner makes tests wait.
+    func bestTime(of engine: ShardID) -> Duration? {
+        tests.compactMap { route, test in
+            guard route.engines.contains(engine), test.results.holder ?? engine == engine else { return nil }
+            return sides(of: route).contains { $0.engine.shard != engine && $0.isFull } ? nil : test.short.time
+        }.min()
+    }
+
     /// The other routes that share an engine with this one. A router shares all.
     func siblings(of route: CanaryRoute) -> [CanaryRoute] {
         tests.keys.filter { other in

@@ -9,6 +9,8 @@ public struct CanaryAnalysis: Sendable {
     private static let slowFactor = 4.0
     /// A pass of at most so many seconds is never slow, so its peers need not be searched.
     private static let fastPassSeconds = 0.1
+    /// Differences between shorter tests mean nothing.
+    private static let fastTest = Duration.milliseconds(250)
     /// Keeps a factor from absurd counters within the range of `Int`.
     private static let largestFactor = 1e6
     /// The time from the first failed request to a finding.
@@ -67,7 +69,7 @@ public struct CanaryAnalysis: Sendable {
         for (route, test) in tests { assignBlame(route, test.results, canary, at: now) }
         for subject in subjects { keepFinding(of: subject, canary, at: now, wall: wall) }
         let horizon = now.earlier(by: interval * 2 + CanaryCall.longestWait)
-        compareSpeeds(subjects, after: before, since: horizon, at: now, wall: wall)
+        compareSpeeds(subjects, canary, after: before, since: horizon, at: now, wall: wall)
         markUnknownAnswers(subjects, canary)
         for (route, test) in tests { markLongFailures(route, test, canary) }
         warn(subjects, canary)
@@ -209,26 +211,36 @@ public struct CanaryAnalysis: Sendable {
 
     // MARK: - Slow groups
 
-    /// The engines measure their passes themselves, so queues do not count.
     private mutating func compareSpeeds(
-        _ subjects: [Subject], after before: [ShardID: Health], since horizon: Instant, at now: Instant, wall: WallTime
+        _ subjects: [Subject], _ canary: Canary, after before: [ShardID: Health], since horizon: Instant,
+        at now: Instant, wall: WallTime
     ) {
         let working = subjects.filter { [.healthy, .saturated].contains(self[$0.engine.shard]) }
         for subject in subjects where self[subject.engine.shard].toldFinding?.answers != .no {
             let engine = subject.engine
-            // SGLang times a lone pass through all stages of a pipeline, and one of many through one stage.
-            let stages = engine.role == .decode ? 1 : engine.shape.pipelineStages
-            let limit = max(Self.slowFactor, 2 * Double(stages))
-            guard let factor = slowdown(of: subject, among: working, since: horizon), factor >= limit else { continue }
+            guard let symptom = slowTests(of: engine, canary) ?? slowPasses(of: subject, among: working, since: horizon)
+            else { continue }
             let since = before[engine.shard]?.finding.flatMap { $0.isSlow ? $0.since : nil } ?? wall
-            let finding = CanaryFinding(
-                route: [engine.shard.group], .slow(factor: Int(min(factor, Self.largestFactor))), .alone, since: since)
+            let finding = CanaryFinding(route: [engine.shard.group], symptom, .alone, since: since)
             health[engine.shard] = .failing(finding, BadPeriod(span: now...now, age: wall - since))
         }
     }
 
-    /// How many times as slow as its median peer an engine is. Nil if it is fast, or cannot be compared.
-    private func slowdown(of subject: Subject, among working: [Subject], since horizon: Instant) -> Double? {
+    /// Compares the best test of an idle successor with that of the old groups.
+    private func slowTests(of engine: CanaryEngine, _ canary: Canary) -> CanaryFinding.Symptom? {
+        guard engine.isOnTrial == true, let best = canary.bestTime(of: engine.shard) else { return nil }
+        let olds = canary.subjects.values.map(\.engine).filter {
+            $0.role == engine.role && $0.revision < engine.revision
+        }
+        guard let old = olds.compactMap({ canary.bestTime(of: $0.shard) }).min() else { return nil }
+        let factor = best / max(old, Self.fastTest)
+        return factor < Self.slowFactor ? nil : .slow(factor: Int(factor), best: best, old: old)
+    }
+
+    /// Compares an engine with its median peer. The engines measure their passes themselves, so queues do not count.
+    private func slowPasses(of subject: Subject, among working: [Subject], since horizon: Instant)
+        -> CanaryFinding.Symptom?
+    {
         func recentPaces(_ subject: Subject) -> [Pace] {
             // A slow engine needs long for its next pass.
             subject.progress.paces.filter { (horizon - $0.time).inSeconds <= $0.seconds * 2 }
@@ -246,7 +258,10 @@ public struct CanaryAnalysis: Sendable {
             }
             return alike.map(pace.slowdown).sorted()[(alike.count - 1) / 2]
         }
-        return factors.min()
+        // SGLang times a lone pass through all stages of a pipeline, and one of many through one stage.
+        let stages = engine.role == .decode ? 1 : engine.shape.pipelineStages
+        guard let factor = factors.min(), factor >= max(Self.slowFactor, 2 * Double(stages)) else { return nil }
+        return .slow(factor: Int(min(factor, Self.largestFactor)))
     }
 
     // MARK: - Warnings

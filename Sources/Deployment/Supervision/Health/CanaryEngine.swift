@@ -18,6 +18,8 @@ public struct CanaryEngine: Codable, Hashable, Sendable {
     public var hasPassed: Bool?
     /// Whether it must pass before it gets requests, or before its revision may stay.
     public var awaitsTest = false
+    /// True if it waits for its first requests with a change on trial. It must keep up with the old groups then.
+    public var isOnTrial: Bool?
     public var shape = PassShape()
     public var blocked: CanaryFinding.Evidence?
     public var failsProbe = false
@@ -40,9 +42,9 @@ public struct CanaryEngine: Codable, Hashable, Sendable {
     /// Whether its answers were verified by 2.1.0 or earlier, and no long test has passed since.
     var predatesLongTests: Bool { rightAnswers.count == TestQuestion.all.count }
 
-    /// Whether the two engines should be equally fast.
+    /// Whether `other` should be as fast as this engine.
     func isPeer(of other: CanaryEngine) -> Bool {
-        role == other.role && revision == other.revision && shard != other.shard
+        role == other.role && (revision == other.revision || other.isOnTrial == true) && shard != other.shard
     }
 
     var isStopped: Bool { blocked?.isStop == true }

@@ -74,8 +74,9 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
         /// The text is the response of that group, or the error of the connection.
         case error(GroupName, String)
         case wrongText(String, expected: TestQuestion.Gist)
-        /// Its passes take so many times as long as those of its peers.
-        case slow(factor: Int)
+        /// Its passes take so many times as long as those of its peers. With the two times, that is so for its best
+        /// test beside the best one of an old group.
+        case slow(factor: Int, best: Duration? = nil, old: Duration? = nil)
 
         var isWrongText: Bool { if case .wrongText = self { true } else { false } }
     }

@@ -16,9 +16,11 @@ extension EndReason {
         switch self {
         case .rankFailed(let problem, let silentRank, let absent):
             ([problem.text] + (silentRank.map { [$0.text] } ?? []) + absent.map(\.text)).joined(separator: "; ")
-        case .loadStalled(let place, _, let blocked?, let time):
+        case .loadStalled(let place, _, _, let time, isOfChange: true):
+            "the change has waited \(time.wholeSeconds) for this group on \(place.node), which is its deadline"
+        case .loadStalled(let place, _, let blocked?, let time, _):
             "\(place.text): \(blocked.text), and \(Self.stall(time))"
-        case .loadStalled(let place, let progress, nil, let time):
+        case .loadStalled(let place, let progress, nil, let time, _):
             "\(place.text) is stuck while loading: \(progress.text), and \(Self.stall(time))"
         case .canaryFailed(_, let finding): finding.text
         case .accused(let place, let seen):
@@ -56,6 +58,11 @@ extension EndReason {
             "shares the transfer store\(owner.isStore ? "" : " of \(owner)"), "
                 + (ended.map { "whose generation \($0) ended" } ?? "which has lost its content")
         }
+    }
+
+    /// The text of failed tests names only the group.
+    public var textWithNode: String {
+        if case .canaryFailed(let place, _) = self { "\(text) (\(place.text))" } else { text }
     }
 
     private static func stall(_ time: Duration) -> String {

@@ -27,7 +27,12 @@ extension CanaryFinding {
         case .error(let group, let response): "\(requests) fail (\(group): \(response))"
         case .wrongText(let text, let expected):
             "\(requests) get the wrong text \"\(text.printable)\" in place of \"\(expected.spaced)\""
-        case .slow(let factor):
+        case .slow(_, let best?, let old?):
+            """
+            the best test of \(place) takes \(Int(best / .milliseconds(1))) ms, and that of an old group \
+            \(Int(old / .milliseconds(1))) ms. `apply --no-trial` accepts that
+            """
+        case .slow(let factor, _, _):
             "the passes of \(place) take \(factor) times as long as those of its peers, for the same work"
         }
     }

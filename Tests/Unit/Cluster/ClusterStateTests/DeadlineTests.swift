@@ -38,18 +38,6 @@ import Testing
         #expect(world.loads == loads + 1, "\(world.story)")
     }
 
-    @Test func `power cuts roll back no change`() throws {
-        var world = try withSpare.world()
-        world.client.acceptsInterruption = true
-        world.give(try #require(Change.weights.order(in: world, Strategy())))
-        for _ in 1...3 {
-            world.run(for: .seconds(400))
-            world.inject(.powerCut)
-        }
-        world.run(for: .seconds(400))
-        #expect(world.state.revision == 2 && world.state.groups.allSatisfy { $0.failures == 0 }, "\(world.story)")
-    }
-
     @Test func `a trial ends although an agent is away`() throws {
         var (world, decode) = try worldOnTrial()
         world.inject(.stopAgent(decode.nodes[1], for: .forever))
@@ -131,15 +119,14 @@ import Testing
         #expect(seen[decode].failingFor == .seconds(seconds))
     }
 
-    @Test(arguments: [(60, false), (900, true)])
-    func `a trial ends although one path fails`(seconds: Int, isOver: Bool) throws {
+    @Test(arguments: [(899, false), (900, true)])
+    func `a change is taken back at its deadline if one path fails`(seconds: Int, isOver: Bool) throws {
         let (world, decode) = try worldOnTrial()
-        let next = state(of: world, after: 900) {
-            $0.trialFor = .seconds(900)
-            $0.instances[decode.id]?.failingFor = .seconds(seconds)
+        let next = state(of: world, after: seconds) {
+            $0.trialFor = .seconds(seconds)
             $0.instances[decode.id]?.verdict = badPath(of: decode, in: world)
         }
-        #expect(next.hasTrial != isOver)
+        #expect(next.hasTrial != isOver && next.isRolledBack == isOver)
     }
 
     @Test(arguments: [(60, false), (900, true)])
@@ -159,23 +146,6 @@ import Testing
         #expect((next.current(of: new.name) == nil) == isOver)
     }
 
-    @Test func `a blocked prefill successor ends no change while its peer only lacks a verdict`() throws {
-        var world = try Layout(shape: "1P1D", nodes: 8, groups: [.prefill: 2]).world()
-        world.inject(.kill(try #require(world.state.current(of: Role.decode.group(0))).nodes[0]))
-        world.run(for: .seconds(1800))
-        world.give(try #require(Change.lastRole.order(in: world, Strategy(mayInterrupt: false))))
-        world.run(for: .seconds(30))
-        let old = try #require(world.state.retired.first { $0.role == .prefill && $0.takesTraffic }, "\(world.story)")
-        let nodes = try #require(world.state.plan).nodes(of: old.name)
-        var found = Gate.Examination(obstacles: [GateFinding(.blocks, .weights, node: nodes[0], evidence: "none")])
-        for node in nodes { found.blockedFor[node] = .forever }
-        let next = state(of: world) {
-            $0.groups[old.name]?.gate = .examined(found)
-            for worker in world.state.workers { $0.instances[worker.id]?.verdict = .unknown }
-        }
-        #expect(next.revision == 2)
-    }
-
     @Test func `a trial ends although the engine stalls again and again`() throws {
         var (world, decode) = try worldOnTrial()
         for _ in 1...6 {
@@ -185,29 +155,12 @@ import Testing
         #expect(!world.state.hasTrial && world.state.revision == 2, "\(world.story)")
     }
 
-    @Test(arguments: [
-        (Role.decode, 3, 0), (.prefill, 3, 0), (.decode, 3600, 1),
-    ])
-    func `a crash says nothing about a change if a node has just gone`(role: Role, seconds: Int, counts: Int) throws {
-        let (world, decode) = try worldOnTrial()
-        let gone = try #require(world.state.current(of: role.group(0))).nodes[1]
-        let crash = RankProblem(RankPlace(.master, on: decode.nodes[0]), .exited, .exited(.code(1)))
-        let ended = state(of: world) {
-            $0.instances[decode.id]?.verdict = .failed(EndCause(.rankFailed(crash)), at: nil)
-        }
-        var seen = Observations(members: world.nodes)
-        seen.absences[gone] = Absence(for: .seconds(seconds), hostAnswers: role == .decode)
-        var reconciler = Reconciler()
-        let next = reconciler.reconcile(ended, seen, at: world.stamp).next ?? ended
-        let ends = next.record(of: decode.name).ends
-        #expect(ends.failures == 1 && ends.trialFailures == counts)
-    }
-
     @Test(
         arguments: [ShardReason.stoppedByOther(.code(0)), .exited(.signal(15)), .exited(.code(0)), .exited(.code(1))],
         [5, 200])
     func `a shutdown is no failure, however long it takes`(reason: ShardReason, seconds: Int) throws {
-        let (world, decode) = try worldOnTrial()
+        let world = try withSpare.world()
+        let decode = try #require(world.state.current(of: Role.decode.group(0)))
         let end = RankProblem(RankPlace(.master, on: decode.nodes[0]), .exited, reason)
         let ended = state(of: world) { $0.instances[decode.id]?.verdict = .failed(EndCause(.rankFailed(end)), at: nil) }
         var seen = Observations(members: world.nodes)
@@ -216,51 +169,6 @@ import Testing
         let stamp = Stamp(world.stamp.wall, time: world.stamp.time + .seconds(seconds))
         let later = reconciler.reconcile(ended, seen, at: stamp).next ?? ended
         #expect(later.record(of: decode.name).failures == (reason == .exited(.code(1)) ? 1 : 0))
-    }
-
-    @Test(arguments: [nil, 5, 60] as [Int?])
-    func `exits by SIGTERM roll back a change unless their node reboots`(secondsUntilReboot: Int?) throws {
-        var (world, decode) = try worldOnTrial()
-        for _ in 1...3 {
-            let current = try #require(world.state.current(of: decode.name))
-            world.engines[current.id]?.exit = .signal(15)
-            world.inject(.kill(current.nodes[0]))
-            if let secondsUntilReboot {
-                world.later(.seconds(secondsUntilReboot)) { $0.inject(.lose(current.nodes[0], for: .seconds(60))) }
-            }
-            world.run(for: .seconds(600))
-        }
-        #expect(world.state.revision == (secondsUntilReboot == nil ? 3 : 2), "\(world.story)")
-    }
-
-    /// On five nodes, the old decode group has ended. On six, it still serves.
-    @Test(arguments: [5, 6], [true, false])
-    func `a failed start rolls a change back, unless another of its nodes proves to be lost`(nodes: Int, isLost: Bool)
-        throws
-    {
-        var world = try Layout(shape: "1P1D", nodes: nodes).world()
-        world.client.acceptsInterruption = true
-        world.give(try #require(Change.lastRole.order(in: world, Strategy())))
-        world.run(for: .seconds(200))
-        let decode = try #require(world.state.current(of: Role.decode.group(0)))
-        try #require(decode.revision == 2 && !decode.hasLoaded)
-        world.inject(.kill(decode.nodes[0]))
-        if isLost { world.later(.seconds(1)) { $0.inject(.lose(decode.nodes[1], for: .seconds(60))) } }
-        world.run(for: .seconds(15))
-        #expect(world.state.revision == (isLost ? 2 : 3), "\(world.story)")
-    }
-
-    @Test func `a change that keeps ending an agent with its engine is rolled back`() throws {
-        var (world, decode) = try worldOnTrial()
-        for _ in 1...400 where world.state.hasTrial {
-            if let current = world.state.current(of: decode.name), current.hasPassed {
-                let partner = try #require(world.state.current(of: Role.prefill.group(0)))
-                world.inject(.stopAgent(partner.nodes[1], for: .seconds(5)))
-                world.inject(.kill(current.nodes[0]))
-            }
-            world.run(for: .seconds(30))
-        }
-        #expect(world.state.revision == 3, "\(world.story)")
     }
 
     @Test func `a shutdown of a node with an engine and a router is one loss`() throws {
@@ -275,19 +183,6 @@ import Testing
         }
         state.notePresence(lost: [node], world.stamp)
         #expect(state.losses(of: node) == 1)
-    }
-
-    @Test func `weights that are mounted late after a power cut roll back no change`() throws {
-        var (world, decode) = try worldOnTrial()
-        world.inject(.powerCut)
-        var idle = world
-        world.run(for: .seconds(300)) { step in
-            if step.state.running.allSatisfy({ !$0.role.isEngine }) { idle = step }
-        }
-        try #require(idle.state.current(of: decode.name) == nil)
-        let missing = GateFinding(.blocks, .weights, node: decode.nodes[0], evidence: "no weights")
-        let next = state(of: idle) { $0.groups[decode.name]?.gate = .examined(Gate.Examination(obstacles: [missing])) }
-        #expect(next.revision == 2)
     }
 
     @Test(arguments: [true, false]) func `an ejection ends with the first test after its deadline`(passes: Bool) throws

@@ -163,19 +163,6 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
         #expect(holdings[Role.prefill.group(0)]?.activity == .outdated)
     }
 
-    @Test func `a larger decode successor that has failed is not tried again without consent`() throws {
-        var world = try enlargingDecode(restarts: 0)
-        world.run(for: .seconds(60))
-        let successor = try #require(world.state.current(of: Role.decode.group(0)))
-        let loadedAt = try #require(world.engines[successor.id]).loadedAt
-        world.engines[successor.id]?.hang = loadedAt..<loadedAt + .seconds(10)
-        world.engines[successor.id]?.death = (loadedAt + .seconds(10), successor.nodes[0])
-        world.engines[successor.id]?.exit = .signal(15)
-        let loads = world.loads
-        world.run(for: .seconds(1800))
-        #expect(world.loads == loads && world.client.isServed, "\(world.story)")
-    }
-
     // MARK: - Months
 
     @Test(arguments: 1...140 as ClosedRange<UInt64>)

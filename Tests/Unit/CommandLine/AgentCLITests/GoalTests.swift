@@ -134,6 +134,24 @@ import Testing
         #expect(pending(RolloutGoal(), now) == [])
     }
 
+    @Test func `a change waits for its trial in one line`() {
+        var now = status(generation: 2, rollout: (["decode-0"], "", false))
+        now.rollout?.predecessors = [.init(group: "decode-0", generation: 1, nodes: ["n2"], state: .finishing)]
+        now.trial = .init(revision: 2, returnsTo: 1, groups: ["decode-0"], until: StatusSamples.start)
+        #expect(pending(RolloutGoal(), now) == ["the change"])
+        now.rollout = nil
+        now.trial?.until = nil
+        #expect(pending(RolloutGoal(), now) == ["the change"])
+    }
+
+    @Test func `a good change is done, although a group then waits for nodes`() {
+        var now = status(state: .waiting)
+        now.groups[0].availability.unplaced = true
+        #expect(pending(RolloutGoal(), now) == ["decode-0?"])
+        let progress = RolloutGoal(groupsBefore: ["decode-0"]).progress(at: now)
+        #expect(progress.pending.isEmpty && progress.hasExceptions)
+    }
+
     @Test func `an order is not complete while a predecessor finishes its requests`() {
         var now = status(generation: 2, rollout: (["decode-0"], "", false))
         now.rollout?.predecessors = [

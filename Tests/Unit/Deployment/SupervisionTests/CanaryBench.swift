@@ -33,6 +33,8 @@ struct CanaryBench {
         /// It is healthy, and its queue is full. A test still finds a place within a second.
         case crowded
         case slow(factor: Int)
+        /// Its passes are as fast as usual, and a test takes this many seconds in place of one.
+        case answersAfter(Int)
         /// It is healthy. Each pass takes this many seconds, and prompts wait.
         case longPasses(Int)
         /// It is healthy, and its queue is full.
@@ -198,6 +200,9 @@ struct CanaryBench {
 
     private func answer(_ call: CanaryCall, after seconds: Int) -> CanaryAnswer? {
         let route = call.route
+        for case .answersAfter(let time) in route.engines.map({ self[$0] }) where seconds < time {
+            if call.readsOnly != true { return nil }
+        }
         var answer = CanaryAnswer(to: call)
         if call.readsOnly != true { (answer.prefill.reply, answer.generator.reply) = replies(to: call) }
         answer.generator.isOverloaded = self[route.generator] == .overflows

@@ -222,6 +222,22 @@ private let mixed = ["mixed-0", "mixed-1"]
         #expect(bench.run(30) == ["decode-1"])
     }
 
+    @Test(arguments: [(4, false, true), (3, false, false), (4, true, false)])
+    func `a successor on trial is slow if its best test takes four times as long, unless its partner is full`(
+        seconds: Int, isPartnerFull: Bool, isSlow: Bool
+    ) {
+        var bench = serving(pair)
+        var new = CanaryBench(["decode-1"]).engines[0]
+        (new.revision, new.awaitsTest, new.isOnTrial) = (2, true, true)
+        new.rightAnswers = bench.engines[0].rightAnswers
+        bench.engines.append(new)
+        bench.set("decode-1", .answersAfter(seconds))
+        if isPartnerFull { bench.set("prefill-0", .crowded) }
+        #expect(bench.run(30) == (isSlow ? ["decode-1"] : []))
+        #expect(
+            !isSlow || bench.failing["decode-1"]?.text.contains("4000 ms, and that of an old group 1000 ms") == true)
+    }
+
     @Test func `a first start is never verified if its long answers are wrong`() {
         var bench = CanaryBench(pair)
         for index in bench.engines.indices { bench.engines[index].hasPassed = false }
