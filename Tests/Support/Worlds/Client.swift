@@ -31,7 +31,7 @@ struct Client {
     private(set) var orderedAt: Duration?
     private(set) var isOrderBad = false
     /// The engines that an operator wants restarted.
-    private var restarted: [InstanceID] = []
+    private(set) var restarted: [InstanceID] = []
     /// When a defect or missing storage last made engines fail, and when nodes were last missing.
     private(set) var failedAt: Duration?
     private var lackedNodesAt: Duration?

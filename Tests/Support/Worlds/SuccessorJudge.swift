@@ -39,6 +39,8 @@ struct SuccessorJudge {
             !new.deployment.runsTheSame(old.assignment), world.works(id), world.client.isServed,
             world.client.lastChange <= orderedAt, !world.client.hadFaultSinceOrder, !world.state.isRolledBack
         else { return nil }
+        // An earlier order has asked for its end.
+        if world.client.restarted.contains(id) || !world.client.drained.isDisjoint(with: old.nodes) { return nil }
         let first = world.engines.values.filter { $0.role == old.role && $0.deployment == new.deployment }
         guard first.allSatisfy({ world.now - $0.loadedAt < Timing().settleAfter }), !world.excuses(.oldGroupIsUseless)
         else { return nil }
