@@ -36,6 +36,14 @@ extension Succession {
         }
     }
 
+    /// An engine that will interrupt the service anyway does not wait for the end of another outage.
+    func joinsOutage(_ next: Outdated) -> Bool {
+        guard !state.isServing, next.instance.role.isEngine, next.replacement.strategy.mayInterrupt else {
+            return false
+        }
+        return next.replacement.reason == .deploymentChanged && way(toReplace: next) == .interruption
+    }
+
     private func way(toReplaceRouter next: Outdated) -> Way {
         let old = next.instance
         let canRedirect = seen.addressHolder?.canRedirect == true && deployment.endpoint?.address != nil

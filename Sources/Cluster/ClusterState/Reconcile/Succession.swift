@@ -145,7 +145,7 @@ struct Succession: Rules {
             let name = next.instance.name
             let queue: Queue = next.instance.role == .router ? .routers : .engines
             // An instance that is in the way skips the queue, because the awaited group may need its nodes.
-            if let wait = turn(of: next, behind: heads[queue]), !isInTheWay(next.instance) {
+            if let wait = turn(of: next, behind: heads[queue]), !isInTheWay(next.instance), !joinsOutage(next) {
                 held[name] = wait
             } else {
                 let step = replace(next, among: engines, &held)

@@ -288,6 +288,16 @@ extension ReplicatedState {
         world.expect(world.state.isRolledOut)
     }
 
+    @Test func `a way back that must interrupt loads beside the repair of the partner`() throws {
+        var world = try Layout(shape: "1P1D", nodes: 4, memfabric: "1.1.3").world()
+        try world.accept(.firstRole)
+        try world.run { $0.provenRevision == 2 }
+        let harm = world.client.harm
+        world.inject(.kill(try world.node(of: decode)))
+        world.expectWhole()
+        world.expect(world.state.isRolledBack && world.client.harm - harm < world.load * 1.5)
+    }
+
     @Test func `the warning about a rollback ends when the old deployment is applied`() throws {
         var world = try withSpares.world()
         let before = try #require(world.state.deployment)
