@@ -64,7 +64,7 @@ extension StatusNote {
 
     fileprivate var reporters: [NodeID] {
         switch self {
-        case .reported(_, let nodes), .otherKey(let nodes, _), .otherSettings(_, let nodes): nodes
+        case .reported(_, let nodes), .otherKey(let nodes, _), .otherSettings(_, let nodes, _): nodes
         default: []
         }
     }

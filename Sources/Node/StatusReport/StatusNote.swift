@@ -31,7 +31,7 @@ enum StatusNote: Hashable {
     case differingFiles([NodeID], revision: UInt64, NodeNote, of: NodeID)
     /// These nodes have missed a change of the API key, or of these settings.
     case otherKey([NodeID], recordedBy: NodeID?)
-    case otherSettings([String], on: [NodeID])
+    case otherSettings([String], on: [NodeID], recordedBy: NodeID?)
     case trial(ClusterStatus.Trial)
     case idleSpares(SecondGroups)
     /// Nil stands for a version before 2.2.
@@ -76,8 +76,9 @@ extension StatusReport {
         let settings = present.grouped { report(of: $0)?.agent?.otherSettings ?? [] }.filter { !$0.0.isEmpty }
         let isDoubted = lacking.count * 2 >= view.contacts.names.count
         let author = state.fileChanges.last { $0.replacesKey }?.author?.node
+        let authorOfFile = state.fileChanges.last { !$0.hasFailed }?.author?.node
         return (lacking.isEmpty ? [] : [.otherKey(lacking, recordedBy: isDoubted ? author : nil)])
-            + settings.map { .otherSettings($0, on: $1) }
+            + settings.map { .otherSettings($0, on: $1, recordedBy: authorOfFile) }
     }
 
     private var testNotes: [StatusNote] {

@@ -127,9 +127,10 @@ extension StatusNote {
         case .otherKey(let nodes, nil):
             "the API key on \(nodes.names) is not the one in force, or cannot be read. "
                 + "A router that starts with it rejects the clients. Let `glm-agent apply` finish, or run it again"
-        case .otherSettings(let names, let nodes):
+        case .otherSettings(let names, let nodes, let author):
             "the file of \(nodes.names) differs from the one in force in \(names.joined(separator: ", ")). "
                 + "Let `glm-agent apply` finish, or run it again"
+                + (author.map { ". If nobody has changed that, distrust \($0)" } ?? "")
         case .trial(let trial):
             "revision \(trial.revision) \(trial.text). At its first failure, revision \(trial.returnsTo) returns"
         case .idleSpares(let second): second.advice

@@ -28,7 +28,10 @@ struct FileComparison: Sendable {
         let state = node.state
         var report = AgentReport(version: node.configuration.version)
         report.otherSettings = otherSettings
-        guard let key = state.keyInForce, let hasKey = keys.inFile.map({ $0.match(key) }) ?? false else {
+        guard let key = state.keyInForce else { return report }
+        guard let hasKey = keys.inFile.map({ $0.match(key) }) ?? false else {
+            // The secret is new, or the record is forged. A node with only a join token cannot tell.
+            if keys.inFile?.keyed != nil { report.otherSettings.insert("secret_file", at: 0) }
             return report
         }
         report.keyInForce = key

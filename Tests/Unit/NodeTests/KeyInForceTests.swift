@@ -36,6 +36,35 @@ import WireProtocol
         cluster.wait { $0.processes(of: "router").contains { $0.shard.generation.value == 2 } }
     }
 
+    /// `f` has the secret and a forged tag, `h` has the secret, and `t` has only a token. The router runs on the first
+    /// node with an earlier key. The last node records its own key.
+    @Test(arguments: [("hhhf", false), ("httf", false), ("httth", true)])
+    func `nodes that cannot compare a key neither choose nor block it, and status names a forger`(
+        kinds: String, isReplaced: Bool
+    ) throws {
+        var cluster = try Cluster(.onePrefill, nodes: kinds.count) {
+            $0.deployment.profile = $0.deployment.profile.demandingKey(in: "/k")
+        }
+        cluster.settleAndRest()
+        let router = try #require(cluster.processes(of: "router").first)
+        let keyed = kinds.map { ["h": "kaaa-new", "f": "kfff-own"][$0] }
+        for (index, key) in keyed.enumerated() {
+            var keys = AgentReport.Keys(inFile: .init(plain: "new", keyed: key))
+            if index == 0 { keys.ofRouters[router.shard.id] = .init(plain: "old", keyed: "kaaa-old") }
+            cluster.simulation.give(.keysRead(keys), to: index)
+        }
+        let author = kinds.count - 1
+        let file = FileFingerprint(settings: [NamedValue("api_key", try #require(keyed[author]))], keyFile: "/k")
+        let applied = AppliedFile(file, former: FileFingerprint(settings: [], keyFile: nil))
+        cluster.simulation.invariants.operatorTouched(router.shard.group)
+        #expect(try cluster.ask(author, .propose(.recordFile(applied))).isAccepted)
+        cluster.pass(.seconds(30))
+        #expect(cluster.processes(of: "router").map(\.shard.generation.value) == [isReplaced ? 2 : 1])
+        let notes = try cluster.status(1).notes.filter { $0.trouble == "file" }.map(\.text)
+        let namesAuthor = notes.map { $0.contains("secret_file") && $0.hasSuffix("distrust \(cluster.name(author))") }
+        #expect(namesAuthor == (isReplaced ? [] : [true]), "\(notes)")
+    }
+
     /// The router runs on the first node. Each letter of `files` is the key of one node, and `n` has replaced `r`.
     @Test(arguments: [
         ("nnnn", "n", 0, false), ("onnn", "n", 0, false), ("nnnn", "o", 0, true), ("onnn", "o", 2, true),
