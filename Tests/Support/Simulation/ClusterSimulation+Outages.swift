@@ -211,10 +211,19 @@ extension ClusterSimulation {
         guard let occasion, !fabric.breaksLoneRestarts else {
             return advance(upTo: limit, until: isSo)
         }
+        let end = now + limit
         let isReached = advance(upTo: limit) { !$0.serves || isSo($0) }
-        if !serves { invariants.broken("the service is interrupted \(occasion): \(missing)") }
+        if serves { return isReached }
+        if advance(upTo: Self.switchLimit, until: { $0.serves || !$0.couldServe }), serves {
+            return advance(upTo: max(end - now, .zero), serving: occasion, until: isSo)
+        }
+        invariants.broken("the service is interrupted \(occasion): \(missing)")
         return isReached
     }
+
+    /// A router loses its old workers before it gets those that must not meet them. The leader's next view, which names
+    /// the new ones as ready, can take 200 ms more. Requests do not fail meanwhile: they wait 6 s for a worker.
+    private static let switchLimit = Duration.milliseconds(500)
 }
 
 extension Profile {

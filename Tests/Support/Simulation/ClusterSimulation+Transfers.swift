@@ -68,6 +68,12 @@ extension ClusterSimulation {
         }
     }
 
+    /// Whether a router and a pair answer, whatever the list of that router has.
+    var couldServe: Bool {
+        let answering = answeringMasters
+        return answering.contains { $0.group.role == .router } && pairs(among: answering).contains(where: transfers)
+    }
+
     /// For each router, the groups to which it can send requests.
     private func workersOfRouters(among answering: [Master]) -> [[Master]] {
         answering.filter { $0.group.role == .router }.map { router in
