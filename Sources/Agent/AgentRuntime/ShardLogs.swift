@@ -58,7 +58,7 @@ final class ShardLogs {
         let reader = LogReader(state: stateDirectory, shard: shard)
         let state = driver.machine.state
         let isOld = shard.generation < state.record(of: shard.group).lastGeneration
-        let hasRun = isOld || state.instance(shard.id)?.hasLoaded == true
+        let mayHaveRun = isOld || state.instance(shard.id)?.hasLoaded == true
         queue.run(
             { () throws(UVError) in try reader.piece(lastLines: lastLines, from: from) },
             completion: { result in
@@ -67,8 +67,10 @@ final class ShardLogs {
                 case .failure(let error) where error.code == -ENOENT && from != nil:
                     // A reader that continues from an offset waits for the log to appear.
                     completion(.log(text: "", next: 0))
-                case .failure(let error) where error.code == -ENOENT && hasRun:
-                    let why = "it was deleted. A node keeps the logs of three generations, and that of the last failure"
+                case .failure(let error) where error.code == -ENOENT && mayHaveRun:
+                    let why =
+                        "it was deleted, or the rank never started. "
+                        + "A node keeps the logs of three generations, and that of the last failure"
                     completion(.refused(.unreadableLog(shard, error: why)))
                 case .failure(let error) where error.code == -ENOENT:
                     completion(.refused(.neverStarted(shard: name)))

@@ -17,6 +17,13 @@ extension EndToEnd {
             #expect(try cluster.status(cluster.nodes[3]).json["wanted"] == "running")
         }
 
+        private func checkThatLogsTellsOfDeletion(_ cluster: TestCluster) throws {
+            #expect(try cluster.ask(cluster.nodes[1], ["logs", "decode-0.g1.r0"]).code == 0)
+            try Files.removeTree("\(cluster.nodes[2].directory)/shards/decode-0.g1.r0")
+            let (code, text) = try cluster.ask(cluster.nodes[1], ["logs", "decode-0.g1.r0"])
+            #expect(code != 0 && text.contains("it was deleted, or the rank never started"), "\(text)")
+        }
+
         @Test
         func `stop ends all shards, start launches them again, and restart restarts one group`() throws {
             try TestCluster.run(ClusterSettings(environment: visibleLoad)) { cluster in
@@ -57,6 +64,7 @@ extension EndToEnd {
                 #expect(after.group("decode-0")?.generation == 3)
                 #expect(after.group("prefill-0")?.pids == again.group("prefill-0")?.pids)
                 #expect(after.json.elements("groups").allSatisfy { $0.number("restarts") == 0 })
+                try checkThatLogsTellsOfDeletion(cluster)
                 let unknown = try cluster.ask(cluster.nodes[1], ["restart", "prefil-0"])
                 #expect(unknown.code == 2)
                 #expect(unknown.output.contains("did you mean \"prefill-0\"? There are: "), "\(unknown.output)")
