@@ -127,7 +127,9 @@ struct ServiceJudge: NodePart {
         if last?.kind == .nodeLost { return .nodeLost }
         if let last, last.isOrdered {
             guard absences(in: state.current(of: group)).isEmpty else { return .nodeLost }
-            return last.reason == .stopped ? .stopped : .change
+            if last.reason == .stopped { return .stopped }
+            // An order does not make the rest of a failure planned.
+            return state.service.isUnplannedOutage ? nil : .change
         }
         return state.plan?.unplaced(group) == nil ? nil : .noNodes
     }

@@ -76,6 +76,18 @@ import WireProtocol
         #expect(try cluster.machine(leader).state.current(of: GroupName("decode-0"))?.generation.value == 2)
     }
 
+    @Test func `the restart of a failed group does not make its outage planned`() throws {
+        var cluster = try settled(.onePrefill, nodes: 4)
+        cluster.simulation.configuration.loads = .seconds(10)...Duration.seconds(11)
+        try cluster.killShard("decode-0", rank: 1)
+        cluster.wait { (try? $0.machine(0).state.service.isUnplannedOutage) == true }
+        cluster.wait { (try? $0.group("decode-0", by: 0).generation) == 2 }
+        #expect(try cluster.ask(0, .propose(.restart(GroupName("decode-0"), .atOnce))).isAccepted)
+        cluster.pass(.seconds(3))
+        #expect(try cluster.machine(0).state.restartHistory.last(of: GroupName("decode-0"))?.isOrdered == true)
+        #expect(try cluster.status(0).service.cause == .failure, "\(cluster.story)")
+    }
+
     @Test func `the load of an ordered restart outlasts a cut below a quarter of a load`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 5) { $0.deployment.policy.timing.loadStall = .seconds(600) }
         cluster.settleAndRest()
