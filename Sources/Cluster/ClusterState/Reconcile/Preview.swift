@@ -261,13 +261,15 @@ private struct DryRun {
         return seen
     }
 
-    /// An instance that has stopped answering stays so.
+    /// An instance that has stopped answering stays so. A router without engines answers when they return.
     private func answers(_ instance: Instance) -> Bool {
         if let lost, instance.has(lost) { return false }
         guard first.state.instance(instance.id)?.hasLoaded == true else {
             return loaded.contains(instance.id)
         }
-        return first.seen.instances[instance.id]?.verdict.answers != .no
+        let answered = { (id: InstanceID) in first.seen.instances[id]?.verdict.answers != .no }
+        if answered(instance.id) { return true }
+        return instance.role == .router && !first.state.workers.filter { answered($0.id) }.canServe
     }
 
     private var serving: [Instance] { state.instances.filter { $0.takesTraffic && answers($0) } }

@@ -19,7 +19,7 @@ import Testing
     private func preview(
         _ layout: String, on count: Int, _ order: String, _ strategy: Strategy = Strategy(),
         memfabric: String = "1.3.0",
-        decodeRestarts: Int = 0, holder: (node: NodeID, canRedirect: Bool)? = nil
+        decodeRestarts: Int = 0, holder: (node: NodeID, canRedirect: Bool)? = nil, down: [Role] = []
     ) throws -> Preview {
         let nodes = (1...count).map {
             ConfiguredNode(node: NodeID("n\($0)"), address: "10.0.0.\($0)")
@@ -68,7 +68,16 @@ import Testing
             }
         var seen = Observations(members: nodes)
         seen.addressHolder = holder
+        for instance in state.instances where down.contains(instance.role) {
+            seen.instances[instance.id, default: InstanceFacts()].verdict = .down
+        }
         return Preview(of: [action], in: SchedulerInput(state, seen, at: Fixture.stamp))
+    }
+
+    @Test(arguments: [([Role.decode, .router], true), ([.router], false), ([.prefill, .decode, .router], false)])
+    func `routers that only lack an engine answer again when it returns`(down: [Role], servesAtEnd: Bool) throws {
+        let preview = try preview("1P1D", on: 4, "restart decode-0", memfabric: "1.5.0", down: down)
+        #expect(!preview.servesNow && preview.servesAtEnd == servesAtEnd)
     }
 
     private func text(_ preview: Preview) -> String {
