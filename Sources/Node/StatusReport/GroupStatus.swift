@@ -135,10 +135,7 @@ extension StatusReport {
                     why: isKnown ? "" : missingReportText(of: planned.node))
             }
             // Only rank 0 can show that the engine serves. The other ranks stay in the state `loading`.
-            let takesPart =
-                report.state == .loading
-                && (condition == .ready
-                    || [.degraded, .down].contains(condition) && record.hasCurrent && servesSince != nil)
+            let takesPart = report.state == .loading && (condition == .ready || servesSince != nil)
             // A restarted agent only knows when it found the engine again. The agreed state says since when the group
             // serves.
             let isReady = takesPart || report.state == .ready

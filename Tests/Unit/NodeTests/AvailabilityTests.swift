@@ -115,6 +115,15 @@ import Testing
         #expect(now - earlier < .seconds(5), "\(earlier) \(now)")
     }
 
+    @Test func `no rank of a group that stops is shown as loading`() throws {
+        var cluster = try settled()
+        #expect(try cluster.ask(0, .propose(.stop(GroupName("decode-0"), Strategy()))).isAccepted)
+        for _ in 0..<300 {
+            try #require(try !cluster.group("decode-0", by: 0).ranks.contains { $0.state == .loading })
+            cluster.pass(.milliseconds(10))
+        }
+    }
+
     @Test func `the end of a generation names the rank whose process is stopped`() throws {
         var cluster = try settled()
         let processes = cluster.processes(of: "decode-0")
