@@ -127,6 +127,7 @@ struct OutageText {
         }
         return switch service.waitsFor {
         case .nodes: "\(head) when enough nodes work."
+        case .operator where status.pause?.until != nil: "\(head) after the pause, or after you act."
         case .operator: "\(head) only after you act."
         case .change: "\(head) at the end of the change."
         case .requests: "\(head) one load after the running requests have ended."

@@ -15,7 +15,7 @@ import WireProtocol
 @Suite struct BriefingTests {
     enum Case: String, CaseIterable {
         case lostNode, lostNodeWithoutSpare, lostNodeWithFallback, lostPrefillNode, crash, hang, crashInPause
-        case badChange, missingWeights, powerCut, noQuorum, firstStartFails
+        case crashInTimedPause, badChange, missingWeights, powerCut, noQuorum, firstStartFails
     }
 
     @Test(arguments: Case.allCases)
@@ -76,8 +76,11 @@ import WireProtocol
         case .hang:
             let process = try #require(cluster.processes(of: "decode-0").first { $0.shard.rank == .master })
             cluster.simulation.wedge(cluster.index(process.node), process.shard)
-        case .crash, .crashInPause, .missingWeights:
-            if outage == .crashInPause { #expect(try cluster.ask(0, .propose(.pause(for: nil))).isAccepted) }
+        case .crashInPause, .crashInTimedPause:
+            let time: Duration? = outage == .crashInPause ? nil : .seconds(600)
+            #expect(try cluster.ask(0, .propose(.pause(for: time))).isAccepted)
+            try cluster.killShard("decode-0", rank: 1)
+        case .crash, .missingWeights:
             if outage == .missingWeights { cluster.simulation.hosts[3].missingWeights = ["/models/glm-5.1"] }
             try cluster.killShard("decode-0", rank: 1)
         case .badChange:
