@@ -129,7 +129,7 @@ struct ServiceJudge: NodePart {
             guard absences(in: state.current(of: group)).isEmpty else { return .nodeLost }
             if last.reason == .stopped { return .stopped }
             // An order does not make the rest of a failure planned.
-            return state.service.isUnplannedOutage ? nil : .change
+            return state.service.current == Service(.notServing, because: .failure) ? .failure : .change
         }
         return state.plan?.unplaced(group) == nil ? nil : .noNodes
     }

@@ -103,6 +103,7 @@ import WireProtocol
         cluster.simulation.repair { $0.network.heal() }
         cluster.pass(.seconds(20))
         #expect(try cluster.group("decode-0", by: leader).generation == 3)
+        #expect(try cluster.status(leader).service.cause == .change)
     }
 
     @Test func `the load of a new group stays planned after a short cut`() throws {
