@@ -125,9 +125,11 @@ struct OutageText {
         if case .waitsForNode(_, let fallsBack) = outage.repair {
             return "\(head) \(fallsBack ? "one load later" : "when enough nodes work")."
         }
+        if case .paused = outage.repair, status.pause?.until != nil {
+            return "\(head) after the pause, or after you act."
+        }
         return switch service.waitsFor {
         case .nodes: "\(head) when enough nodes work."
-        case .operator where status.pause?.until != nil: "\(head) after the pause, or after you act."
         case .operator: "\(head) only after you act."
         case .change: "\(head) at the end of the change."
         case .requests: "\(head) one load after the running requests have ended."
