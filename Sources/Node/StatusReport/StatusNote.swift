@@ -74,11 +74,11 @@ extension StatusReport {
         let present = nodes.filter { view.contacts.isMember($0) && hasCurrentReport(of: $0) }
         let lacking = present.filter { report(of: $0)?.agent?.lacksKey == true }
         let settings = present.grouped { report(of: $0)?.agent?.otherSettings ?? [] }.filter { !$0.0.isEmpty }
-        let isDoubted = lacking.count * 2 >= view.contacts.names.count
+        let isDoubted = { (differing: [NodeID]) in differing.count * 2 >= view.contacts.names.count }
         let author = state.fileChanges.last { $0.replacesKey }?.author?.node
         let authorOfFile = state.fileChanges.last { !$0.hasFailed }?.author?.node
-        return (lacking.isEmpty ? [] : [.otherKey(lacking, recordedBy: isDoubted ? author : nil)])
-            + settings.map { .otherSettings($0, on: $1, recordedBy: authorOfFile) }
+        return (lacking.isEmpty ? [] : [.otherKey(lacking, recordedBy: isDoubted(lacking) ? author : nil)])
+            + settings.map { .otherSettings($0, on: $1, recordedBy: isDoubted($1) ? authorOfFile : nil) }
     }
 
     private var testNotes: [StatusNote] {
