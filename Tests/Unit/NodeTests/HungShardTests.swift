@@ -43,7 +43,7 @@ import Testing
             try wedge("decode-0", in: &cluster)
             cluster.settle(within: .seconds(120))
         }
-        // A new leader ends the group before it has seen that the schedulers stand still. It knows only failed tests.
+        // A new leader must not blame the partner either.
         try wedge("decode-0", in: &cluster)
         cluster.pass(.seconds(18))
         let order = OperatorRequest.members(.lead(NodeID(cluster.name(cluster.follower))))
