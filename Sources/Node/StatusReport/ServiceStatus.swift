@@ -72,6 +72,7 @@ extension StatusReport {
             switch forecasts.max() ?? (service?.cause == .failure ? .waits(.decision) : returnForecast) {
             case .at(let time): status.expectedAt = time
             case .waits(let wait): status.waitsFor = wait
+            case .paused: status.waitsFor = state.pause?.until == nil ? .operator : .decision
             }
         }
         status.describe(groups, at: wall)
@@ -99,7 +100,7 @@ extension StatusReport {
         }
     }
 
-    func needsOperator(_ record: GroupRecord) -> Bool { launch(of: record) == .waits(.operator) }
+    func needsOperator(_ record: GroupRecord) -> Bool { launch(of: record) >= .paused }
 
     func launchTime(of record: GroupRecord) -> WallTime? {
         if case .at(let time) = launch(of: record) { time } else { nil }
@@ -115,13 +116,9 @@ extension StatusReport {
         guard let planned = state.plan?.group(record.name) else {
             return .waits(state.borrower(from: record.name) == nil ? .nodes : .change)
         }
-        if isPaused, planned.nodes.contains(where: { absentSince($0) != nil }) {
-            return .waits(.operator)
-        }
+        if isPaused, planned.nodes.contains(where: { absentSince($0) != nil }) { return .paused }
         if let current = state.current(of: record.name) {
-            if isPaused, current.hasLoaded || summary?.condition == .stopping {
-                return .waits(.operator)
-            }
+            if isPaused, current.hasLoaded || summary?.condition == .stopping { return .paused }
             // The generation ends at `until` if its node or its progress does not return.
             if case .noSpare = summary?.then { return .waits(.decision) }
             // The limit of a silent host moves with each probe. Such a generation mostly ends when its patience is
@@ -161,14 +158,19 @@ extension StatusReport {
 private enum Forecast: Comparable {
     case at(WallTime)
     case waits(ServiceStatus.Wait)
+    case paused
+
+    private var order: Int {
+        switch self {
+        case .at: 0
+        case .waits(.operator): 3
+        case .waits: 1
+        case .paused: 2
+        }
+    }
 
     static func < (left: Forecast, right: Forecast) -> Bool {
-        switch (left, right) {
-        case (.at(let left), .at(let right)): left < right
-        case (.at, .waits): true
-        case (.waits(let left), .waits(let right)): left != .operator && right == .operator
-        case (.waits, .at): false
-        }
+        if case (.at(let left), .at(let right)) = (left, right) { left < right } else { left.order < right.order }
     }
 }
 

@@ -125,7 +125,7 @@ struct OutageText {
         if case .waitsForNode(_, let fallsBack) = outage.repair {
             return "\(head) \(fallsBack ? "one load later" : "when enough nodes work")."
         }
-        if case .paused = outage.repair, status.pause?.until != nil {
+        if case .paused = outage.repair, status.pause?.until != nil, service.waitsFor != .operator {
             return "\(head) after the pause, or after you act."
         }
         return switch service.waitsFor {

@@ -168,6 +168,22 @@ import WireProtocol
         #expect((300...420).contains(seconds), "\(counted)")
     }
 
+    @Test(
+        arguments: [(nil, false, .operator), (600, false, .decision), (600, true, .operator)]
+            as [(Int?, Bool, ServiceStatus.Wait)])
+    func `a pause with an end needs no operator, but a stopped group does`(
+        seconds: Int?, stopsPrefill: Bool, wait: ServiceStatus.Wait
+    ) throws {
+        var cluster = try settled(.onePrefill, nodes: 4)
+        #expect(try cluster.ask(0, .propose(.pause(for: seconds.map { .seconds($0) }))).isAccepted)
+        try cluster.killShard("decode-0", rank: 1)
+        if stopsPrefill { #expect(try cluster.ask(0, .propose(.stop(GroupName("prefill-0")))).isAccepted) }
+        cluster.pass(.seconds(30))
+        let status = try cluster.status(0)
+        #expect(status.service.waitsFor == wait)
+        #expect(status.briefing?.lines.joined().contains("only after you act") == (wait == .operator))
+    }
+
     @Test func `the first start and a stop are planned`() throws {
         var cluster = try settled(.onePrefill, nodes: 4)
         #expect(cluster.serviceEvents == [.serving])
