@@ -101,6 +101,8 @@ def check_decode_ranks(wheel, rules):
     """Decode ranks start in groups, and each group is killed before the next one starts."""
     store, reached = unused_store(), []
     with Rank(wheel, "Prefill", store, "owner") as prefill:
+        # The store of 1.0.8 can refuse a rank that starts at the same moment as its owner.
+        prefill.answer(0)
         while len(reached) < MANY:
             with contextlib.ExitStack() as group:
                 decodes = []
