@@ -18,16 +18,10 @@ def passes(record):
     return not known or text is not None and text.split()[:3] in known
 
 
-def is_router(shard):
-    return shard["group"].startswith("router")
-
-
 path, seconds, time = (*sys.argv[1:], "")[:3]
 with open(path) as file:
-    records = [record for record in map(json.loads, file)
-               if not is_router(record["answer"]["call"]["route"]["generator"])]
+    records = [json.loads(line) for line in file]
 first = next(index for index, record in enumerate(records) if record["wall"][11:] >= time and not passes(record))
 for record in records[max(first - 3, 0):]:
     if record["milliseconds"] <= records[first]["milliseconds"] + 1000 * int(seconds):
-        record["engines"] = [engine for engine in record["engines"] if not is_router(engine["shard"])]
         print(json.dumps(without_nulls(record), separators=(",", ":")))

@@ -20,10 +20,10 @@ struct FailingRoute {
         if doubtful.count == 1, doubtful[0].silentNode != nil { return Blame(doubtful[0].shard, .alone) }
         if let prefill = route.prefill { return blameInPair(prefill: prefill) }
         if route.isEntry {
-            // A router also fails when its engines do, so they must have passed since.
+            // A router also fails when its engines do, so they must have passed a test that began later.
             let tests = canary.siblings(of: route).compactMap { canary.tests[$0]?.results }
             let mayFollowEngines = tests.contains {
-                $0.resultAt <= episode.since || $0.isFailing || (episode.isRelapse && $0.past != nil)
+                !$0.hasPassed(after: episode.since) || $0.isFailing || (episode.isRelapse && $0.past != nil)
             }
             // Users may explain a late answer, but no error.
             let areEnginesFree =

@@ -64,6 +64,11 @@ import Testing
         #expect(outcome.blamed == told)
     }
 
+    /// The last test of the engines passes. Those of the routers began later, and wait for the next long pass.
+    @Test func `a router is not blamed for a test that waits in an engine`() throws {
+        #expect(try replay("old-routers").blamed.isDisjoint(with: ["router", "router-1"]))
+    }
+
     @Test func `a recording of watch blames the same group as watch did`() throws {
         #expect(try replay("watch").blamed == ["decode-0"])
     }
