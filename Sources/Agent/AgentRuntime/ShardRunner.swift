@@ -147,9 +147,9 @@ final class ShardRunner {
         case .exited(let status, let endedAt, let logTail):
             // The log explains why the shard ended, so it is read first.
             logs.watch.follow(shard, processID: nil)
-            ended(shard, .exited(status, at: endedAt, logTail: logTail))
-        case .stopped(let status, let endedAt): ended(shard, .stopped(status, at: endedAt))
-        case .failed(let reason): ended(shard, .failed(reason))
+            ended(shard, .exited(status, at: endedAt, logTail: logTail), at: endedAt)
+        case .stopped(let status, let endedAt): ended(shard, .stopped(status, at: endedAt), at: endedAt)
+        case .failed(let reason): ended(shard, .failed(reason), at: nil)
         }
     }
 
@@ -190,11 +190,11 @@ final class ShardRunner {
         }
     }
 
-    private func ended(_ shard: ShardID, _ input: ShardInput) {
+    private func ended(_ shard: ShardID, _ input: ShardInput, at time: EndTime?) {
         workTimers[shard] = nil
         noteLingering(shard, nil)
         noteConflict(shard, nil)
-        logs.watch.finish(shard) { [weak self] in
+        logs.watch.finish(shard, endedAt: time) { [weak self] in
             self?.driver.give(.shard(shard, input))
             self?.markKnown(shard)
         }

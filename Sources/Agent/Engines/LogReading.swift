@@ -34,7 +34,7 @@ struct LogReading: Sendable {
     /// The number of consecutive failed reads, and the last error.
     private var failures = 0
     private var failure: String?
-    /// When the last read began. All lines from before that time were read already.
+    /// When the last read began. All lines that the file had then were read already.
     private var checkedAt: Int64 = 0
     /// It is set at the first work and when the shard fails. Otherwise each batch would cause a report to the leader.
     private var survivedUntil: Int64?
@@ -82,14 +82,16 @@ struct LogReading: Sendable {
     }
 
     /// The reading continued with all new lines. If the log cannot be read, the next call tries again.
-    func continued() -> LogReading {
+    func continued(endedAt: EndTime? = nil) -> LogReading {
+        // The shim may write the last lines of an engine to the file after the end of that engine.
+        let since = min(checkedAt, endedAt?.microsecondsSinceEpoch ?? .max)
         var next = self
         next.checkedAt = Self.now
         next.host.countKills(at: Self.now)
         let zone = Loop.zoneSeconds
         do throws(UVError) {
             try next.cursor.readOn { bytes in
-                next.reader.read(bytes, within: TimeSpan(earliest: checkedAt, latest: Self.now), zone: zone)
+                next.reader.read(bytes, within: TimeSpan(earliest: since, latest: Self.now), zone: zone)
             }
             next.failures = 0
         } catch {

@@ -4,6 +4,7 @@
 public import Base
 public import EventLoop
 import Host
+public import Supervision
 
 /// Follows the logs of the shards of one node.
 public final class LogWatch {
@@ -51,9 +52,10 @@ public final class LogWatch {
 
     /// Reads the rest of the log of a shard that has ended, and stops following it. The completion is called after all
     /// findings of this log were reported. Findings of the CANN logs may come later.
-    public func finish(_ shard: ShardID, completion: @escaping () -> Void) {
+    public func finish(_ shard: ShardID, endedAt: EndTime?, completion: @escaping () -> Void) {
         guard let log = followed[shard] else { return completion() }
         log.onFinished.append(completion)
+        log.endedAt = endedAt
         poll(shard)
     }
 
@@ -69,8 +71,8 @@ public final class LogWatch {
         let wantsPlog = log.wantsPlog
         log.wantsPlog = false
         queue.compute(
-            { [directory = log.directory, processID = log.processID, reading = log.reading] in
-                var next = (reading ?? LogReading(directory, processID: processID)).continued()
+            { [directory = log.directory, processID = log.processID, reading = log.reading, endedAt = log.endedAt] in
+                var next = (reading ?? LogReading(directory, processID: processID)).continued(endedAt: endedAt)
                 next.hasEnded = waiting > 0
                 if wantsPlog || waiting > 0 { next = next.withHostFacts() }
                 return wantsPlog ? next.withPlog(isRunning: true) : next
@@ -124,6 +126,7 @@ private final class FollowedLog {
     /// The next read includes the CANN logs.
     var wantsPlog = false
     var onFinished: [() -> Void] = []
+    var endedAt: EndTime?
 
     init(_ directory: ShardDirectory, processID: Int32?) {
         self.directory = directory

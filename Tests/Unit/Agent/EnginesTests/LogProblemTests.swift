@@ -44,6 +44,27 @@ extension EnginesTests {
             watch.close()
         }
 
+        /// Otherwise the diagnosis takes the error for a consequence of the end.
+        @Test func `an error that reaches the file after the end of its engine is not later than that end`() throws {
+            let bench = try Workbench()
+            let path = EngineLog.current(in: bench.directory.logDirectory)
+            let endedAt = EndTime.now
+            try Files.makeDirectories(bench.directory.logDirectory)
+            let start = "Load weight begin.\n"
+            try Files.replace(path, with: Array(start.utf8), permissions: 0o600)
+            let ear = Ear()
+            let watch = watch(bench, ear)
+            watch.follow(bench.shard, processID: nil)
+            try #require(bench.loop.run(within: timeout) { !ear.accounts.isEmpty })
+            let error = "Traceback (most recent call last):\nAssertionError: 20 is not divisible by 16\n"
+            try Files.replace(path, with: Array((start + error).utf8), permissions: 0o600)
+            var isFinished = false
+            watch.finish(bench.shard, endedAt: endedAt) { isFinished = true }
+            #expect(bench.loop.run(within: timeout) { isFinished })
+            let found = try #require(ear.accounts.last?.findings.first)
+            #expect(found.time.earliest <= endedAt.microsecondsSinceEpoch)
+        }
+
         @Test func `CANN's logs of a running engine are read only on request`() throws {
             let bench = try Workbench()
             let path = "\(bench.state)/ascend"
