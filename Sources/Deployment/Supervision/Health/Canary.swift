@@ -311,8 +311,9 @@ public struct Canary: Hashable, Sendable {
     ) {
         let route = answer.call.route
         if route.isEntry {
-            guard areEnginesIdle(at: now) else { return test.keepWaiting(for: route.generator, advancing: [], at: now) }
-            return test.fail(.init(symptom: .timeout), at: now, wall: wall)
+            if areEnginesIdle(at: now) { return test.fail(.init(symptom: .timeout), at: now, wall: wall) }
+            // The engines explain the wait, so the earlier delays of this router count no longer.
+            return test.keepWaiting(for: route.generator, advancing: [route.generator], at: now)
         }
         let late = lateTest(answer, test, since: horizon, at: now)
         guard let holder = late.holder else { return test.fail(late.failure(at: now), at: now, wall: wall) }

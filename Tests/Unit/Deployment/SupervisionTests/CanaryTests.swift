@@ -180,6 +180,19 @@ private let mixed = ["mixed-0", "mixed-1"]
         #expect(bench.run(60) == ["router"])
     }
 
+    @Test(arguments: 0..<12)
+    func `a router is not blamed if its test ends a long wait just after that of the engines`(phase: Int) {
+        var bench = serving(pair)
+        bench.run(phase)
+        bench.set("prefill-0", .chunks)
+        bench.set("router", .losesRequests)
+        #expect(bench.run(50) == [])
+        bench.set("prefill-0", nil)
+        #expect(bench.run(1) == [])
+        bench.set("router", nil)
+        #expect(bench.run(30) == [])
+    }
+
     @Test func `the failure of a router begins after its last users, and not at its last test`() throws {
         var bench = serving(pair)
         bench.engines[0].answersUsers = true
