@@ -187,7 +187,7 @@ struct OutageAnalysis {
         let summary = report.summary(of: record)
         let time = report.launchTime(of: record)
         if summary?.condition == .failed { return .givenUp(name) }
-        if report.needsOperator(record) { return report.isPaused ? .paused : .waitsForOperator }
+        if report.isHeld(record) { return report.isPaused ? .paused : .waitsForOperator }
         var takeover = summary?.then
         if case .waits(.absentRank(_, let planned), _) = summary?.reason { takeover = planned ?? .noSpare([]) }
         switch takeover {

@@ -84,8 +84,8 @@ extension StatusReport {
         guard let fallback = fallbackStatus, state.maintenance?.renewedAt == nil else {
             return .waits(.change)
         }
-        if fallback.isForMaintenance == true { return .waits(.operator) }
-        if fallback.isManual || fallback.stays || isPaused { return .waits(.operator) }
+        if fallback.isForMaintenance == true || fallback.isManual || fallback.stays { return .waits(.operator) }
+        if isPaused { return .paused }
         guard let latest = fallback.latestReturn else { return .waits(.nodes) }
         let load = state.groups.compactMap(\.lastLoad).max() ?? .zero
         return .at(latest + load * 2)
@@ -100,7 +100,8 @@ extension StatusReport {
         }
     }
 
-    func needsOperator(_ record: GroupRecord) -> Bool { launch(of: record) >= .paused }
+    /// Whether the group waits for an operator, or for the end of a pause.
+    func isHeld(_ record: GroupRecord) -> Bool { launch(of: record) >= .paused }
 
     func launchTime(of record: GroupRecord) -> WallTime? {
         if case .at(let time) = launch(of: record) { time } else { nil }

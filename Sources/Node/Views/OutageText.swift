@@ -126,7 +126,7 @@ struct OutageText {
             return "\(head) \(fallsBack ? "one load later" : "when enough nodes work")."
         }
         if case .paused = outage.repair, status.pause?.until != nil, service.waitsFor != .operator {
-            return "\(head) after the pause, or after you act."
+            return "\(head) after the pause at the earliest, unless you act."
         }
         return switch service.waitsFor {
         case .nodes: "\(head) when enough nodes work."
@@ -161,7 +161,7 @@ struct OutageText {
             return "Run the same `glm-agent maintain` again, or end it with `glm-agent maintain --cancel`."
         case (.nodes, _) where status.maintenance == nil: return adviceForNodes
         case (.operator, .service(.stopped)): return "To serve in full, run `glm-agent start`."
-        case (.operator, _) where status.pause != nil: return Self.resume
+        case (.operator, _) where status.pause != nil, (.decision, _) where status.pause != nil: return Self.resume
         case (.operator, _): return status.fallback.map { $0.returnText + "." } ?? "Read `glm-agent why -v`."
         case (_, .lost(let nodes, _)): return later("check \(list(nodes))")
         case (_, .failsTests(_, let finding, false)) where finding.isStall:

@@ -184,6 +184,19 @@ import WireProtocol
         #expect(status.briefing?.lines.joined().contains("only after you act") == (wait == .operator))
     }
 
+    @Test func `the return from a fallback waits for no operator in a pause with an end`() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 4) { $0.hasFallback = true }
+        cluster.settleAndRest()
+        cluster.simulation.crashHost(3)
+        cluster.wait(.seconds(120)) { (try? $0.status(0).service.cause) == .fallback }
+        #expect(try cluster.ask(0, .propose(.pause(for: .seconds(600)))).isAccepted)
+        cluster.simulation.boot(3)
+        cluster.pass(.seconds(30))
+        let status = try cluster.status(0)
+        #expect(status.service.waitsFor == .decision)
+        #expect(status.briefing?.lines.joined().contains("glm-agent resume") == true, "\(status.briefing?.lines ?? [])")
+    }
+
     @Test func `the first start and a stop are planned`() throws {
         var cluster = try settled(.onePrefill, nodes: 4)
         #expect(cluster.serviceEvents == [.serving])
