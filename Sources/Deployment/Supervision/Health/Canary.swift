@@ -312,8 +312,9 @@ public struct Canary: Hashable, Sendable {
         let route = answer.call.route
         if route.isEntry {
             if areEnginesIdle(at: now) { return test.fail(.init(symptom: .timeout), at: now, wall: wall) }
-            // The engines explain the wait, so the earlier delays of this router count no longer.
-            return test.keepWaiting(for: route.generator, advancing: [route.generator], at: now)
+            // The engines explain the wait. Earlier delays count on only if the router has had the blame for them.
+            let excused = route.engines.filter { subjects[$0]?.engine.finding == nil }
+            return test.keepWaiting(for: route.generator, advancing: excused, at: now)
         }
         let late = lateTest(answer, test, since: horizon, at: now)
         guard let holder = late.holder else { return test.fail(late.failure(at: now), at: now, wall: wall) }

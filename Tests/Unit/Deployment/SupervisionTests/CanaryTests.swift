@@ -193,6 +193,18 @@ private let mixed = ["mixed-0", "mixed-1"]
         #expect(bench.run(30) == [])
     }
 
+    @Test func `a router that answers nothing ends, also if a client reaches the engines now and then`() {
+        var bench = serving(pair)
+        bench.set("router", .losesRequests)
+        var ended: Set<String> = []
+        for second in 0..<600 {
+            bench.engines[0].answersUsers = second % 60 >= 55
+            bench.run(1)
+            ended.formUnion(bench.ending)
+        }
+        #expect(ended == ["router"])
+    }
+
     @Test func `the failure of a router begins after its last users, and not at its last test`() throws {
         var bench = serving(pair)
         bench.engines[0].answersUsers = true
