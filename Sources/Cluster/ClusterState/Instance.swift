@@ -10,7 +10,7 @@
 //                          a failure, a lost node, or an order that does not wait
 //
 // A serving instance that fails its tests is *ejected* if its role has another healthy group. It returns to `serving`
-// when it passes them, or it ends.
+// when it passes them, or it ends. Wrong text ejects the last group of a role too.
 //
 // A serving instance *retires* when its turn in a rollout has come. It keeps its stage, but its group launches a
 // successor. During a trial, it waits as a *standby* between `serving` and `withdrawn`. If the successor fails or the
@@ -113,6 +113,9 @@ public struct Instance: Hashable, Sendable {
     public var isRunning: Bool { endReason == nil }
     public var isDraining: Bool { if case .draining = stage { true } else { false } }
     public var isEjected: Bool { if case .ejected = stage { true } else { false } }
+    public var isEjectedForWrongText: Bool {
+        if case .ejected(let finding) = stage { finding.symptom.isWrongText } else { false }
+    }
     public var isRetired: Bool { retirement != nil }
     public var isCurrent: Bool { !isRetired && isRunning }
     /// Whether it runs, or has retired and is not yet known to be gone.

@@ -142,6 +142,8 @@ extension ReplicatedState {
     /// An instance has failed its tests, and gets no requests until `admit`.
     mutating func eject(_ id: InstanceID, _ finding: CanaryFinding, _ stamp: Stamp) {
         update(id) { $0.enter(.ejected(finding), stamp) }
+        // The next generation may give the same text.
+        if finding.symptom.isWrongText, instance(id)?.isCurrent == true { update(id.group) { $0.needsTest = true } }
         note(stamp, .ejected(id, finding))
     }
 

@@ -116,6 +116,16 @@ extension ReplicatedState {
         return zip(answers, TestQuestion.knownAnswers).map { answer, known in answer == known ? answer : [] }
     }
 
+    /// Whether the engines of a revision may serve only with a known answer. Stored state may have a trained model that
+    /// has served without one. These weights keep their service, and stay unverified.
+    func needsKnownAnswer(inRevision number: UInt64) -> Bool {
+        guard let own: Deployment = deployment(ofRevision: number), !own.policy.hasRandomWeights else { return false }
+        guard let tested: Revision = revisions.last(where: { $0.number <= number && $0.rightAnswers != nil }),
+            tested.deployment.modelPath == own.modelPath, !tested.deployment.policy.hasRandomWeights
+        else { return true }
+        return tested.rightAnswers?.allSatisfy(\.isEmpty) != true
+    }
+
     /// The newest revision that has served with all its roles. 0 if there is none.
     public var provenRevision: UInt64 { revisions.last(where: \.isProven)?.number ?? 0 }
 

@@ -18,6 +18,7 @@ extension ReplicatedState {
         view.hasLoaded = instance.hasLoaded || !instance.role.isEngine
         view.badTime = badTime(of: instance.id)
         view.takesTraffic = instance.takesTraffic
+        view.lacksWorkers = instance.role == .router && !isServing
         view.repeatsRestart = record(of: instance.name).ends.failedTests > 0 && !hasSpare
         // The end of a store ends the engines that use it.
         let costliest = instance.role == .store ? Role.decode.group(0) : instance.name
@@ -37,6 +38,7 @@ extension ReplicatedState {
         engine.revision = instance.revision
         engine.rightAnswers = answers ?? []
         engine.hasRandomWeights = deployment(ofRevision: instance.revision)?.policy.hasRandomWeights ?? false
+        if instance.role.isEngine { engine.needsKnownAnswer = needsKnownAnswer(inRevision: instance.revision) }
         engine.isTestable = answers != nil
         // A changed engine gets requests before its test if nothing else serves. It must pass all the same.
         let lacksTest = engine.isTestable && instance.role.isEngine && !instance.hasPassed

@@ -18,6 +18,8 @@ public struct GroupView: Hashable, Sendable {
     /// The agreed value. A leader continues from it.
     public var badTime = BadTime()
     public var takesTraffic = true
+    /// Whether it is a router that cannot become ready, because no engine of some role gets requests.
+    public var lacksWorkers: Bool = false
     /// Whether the group has ``EndHistory/failedTests``, and no other nodes to try.
     public var repeatsRestart = false
     /// The ranks in order.
@@ -181,7 +183,7 @@ public struct GroupDecision: Hashable, Sendable {
     public func verdict(on view: GroupView, at now: Instant) -> HealthVerdict {
         if let end { return .failed(end, at: nil) }
         if let finding = view.health.finding { return .failing(finding) }
-        if case .neverAnswered = view.health { return .neverAnswered }
+        if case .neverAnswered(let finding) = view.health { return .neverAnswered(finding) }
         switch answers {
         case .yes: return .serving(steadyFor: healthySince.map { now - $0 }, tests: view.health)
         case .unknown: return .unknown

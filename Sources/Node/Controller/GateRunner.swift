@@ -1,5 +1,6 @@
 // The examinations of the launch gate: the questions to the nodes, their answers, and the results.
 
+import Ascend
 import Base
 import ClusterState
 import Consensus
@@ -33,6 +34,7 @@ struct GateRunner: Sendable {
         found.isFresh = cluster.now < gate.foundAt + cluster.configuration.gateAge
         found.sglang = gate.sglang
         found.transfer = gate.transfer
+        found.hasFixedWorkers = gate.router.flatMap(RouterProgram.init(command:))?.hasFixedWorkers
         found.foundAt = gate.foundAt
         return .examined(found)
     }
@@ -169,6 +171,7 @@ struct GateRunner: Sendable {
         gate.scripts = examination.scripts
         if gate.scripts == nil, waitOfOther != nil { gate.scripts = .ended }
         gate.sglang = group.nodes.compactMap { examination.software[$0]?.version }.first
+        if group.role == .router { gate.router = examination.software[group.nodes[0]]?.router?.value }
         gate.transfer = Self.strictestTransferRule(of: group, in: examination)
         gate.round = nil
         gate.restarts = 0

@@ -39,6 +39,8 @@ struct LaunchGate: Equatable, Sendable {
     var sglang: Version?
     /// The MemFabric on the nodes. Nil if it is unknown or not needed.
     var transfer: TransferRule?
+    /// The router on the node. Nil for other groups, and if it is unknown.
+    var router: [String]?
     /// What the last examination has found of the operator's scripts.
     var scripts: ScriptState?
     /// When the last examination ended.

@@ -95,7 +95,10 @@ extension FirewallRules {
             // A router can be added without a restart of the engines. Then the newest profile decides.
             let stays = state.plan?.groups.contains { $0.launchHash == group.launchHash } == true
             let routers = (stays ? state.deployment?.profile ?? profile : profile).groups(of: .router)
-            let isService = group.role == .router || group.role == .mixed && rank == .master && routers == 0
+            // Without a router, only the firewall can keep clients from wrong text.
+            let isService =
+                group.role == .router
+                || group.role == .mixed && rank == .master && routers == 0 && !instance.isEjectedForWrongText
             guard instance.isRunning else {
                 if isService { ending.append(group.http.port) }
                 continue

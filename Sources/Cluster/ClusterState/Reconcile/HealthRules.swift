@@ -69,6 +69,8 @@ struct HealthRules: Rules {
     func recordAnswers(_ next: inout ReplicatedState) {
         for (index, revision) in state.revisions.enumerated() {
             guard let answers = seen.rightAnswers[revision.number] else { continue }
+            // A record without any right answer would exempt these weights from the known ones.
+            if answers.allSatisfy(\.isEmpty), state.needsKnownAnswer(inRevision: revision.number) { continue }
             next.revisions[index].rightAnswers = answers
         }
     }
@@ -93,7 +95,26 @@ struct HealthRules: Rules {
         }
     }
 
-    /// An ejected group returns when it answers and its bad time is low, or when its role has no other group.
+    /// Takes a group with wrong text from the routers, even the last one, because an error is better for a client. A
+    /// predecessor is no standby then. During a pause it stays loaded.
+    func ejectWrongText(_ next: inout ReplicatedState) {
+        for instance in supervised where instance.role.isEngine {
+            let mustLeave: Bool = instance.isRetired && state.pause == nil
+            if mustLeave, instance.isEjectedForWrongText { return next.withdraw(instance.id, stamp) }
+            guard instance.takesTraffic, let finding: CanaryFinding = seen[instance].verdict.wrongText else { continue }
+            return next.eject(instance.id, finding, stamp)
+        }
+        // A router with fixed workers drops one only by a restart, and it cannot start without a group of each role.
+        guard !state.isServing else { return }
+        let wrong: [PlannedWorker] = state.instances.filter(\.isEjectedForWrongText).map { .init($0.assignment) }
+        for router in supervised where seen[router].workers == .fixed && router.workers.contains(where: wrong.contains)
+        {
+            next.end(router.id, EndCause(.workersChanged), stamp)
+        }
+    }
+
+    /// An ejected group returns when it answers and its bad time is low, or when its role has no other group. After
+    /// wrong text, it must always pass a test.
     func readmit(_ next: inout ReplicatedState) {
         for instance in supervised where instance.isEjected {
             guard mayReturn(instance) else { continue }
@@ -103,9 +124,12 @@ struct HealthRules: Rules {
     }
 
     private func mayReturn(_ ejected: Instance) -> Bool {
+        let verdict: HealthVerdict = seen[ejected].verdict
+        let awaitsRightText: Bool = ejected.isEjectedForWrongText || verdict.wrongText != nil
+        if awaitsRightText, timing.canaryInterval != nil, verdict.tests != .healthy { return false }
         let isRoleServed = state.workers.contains { $0.role == ejected.role && seen[$0].verdict.answers != .no }
         guard hasTests, isRoleServed else { return true }
-        return seen[ejected].verdict.showsAnswers && (seen[ejected].badTime.isLow || isKeptOutTooLong(ejected))
+        return verdict.showsAnswers && (seen[ejected].badTime.isLow || isKeptOutTooLong(ejected))
     }
 
     /// A healthy successor may wait long for its partner or for consent, so only the time of its finding counts.

@@ -180,14 +180,19 @@ struct LaunchRules: Rules {
         return instance.nodes.first { seen.absences[$0]?.hostAnswers == false }
     }
 
-    /// A router waits until one group of every role serves. Before that it could only answer with errors.
+    /// A router waits until one group of every role serves. Before that it could only answer with errors. Wrong text
+    /// may last, so clients then get these errors, if the router can start without that group.
     private func workers(of group: Assignment) -> GroupWait? {
         guard group.role == .router else { return nil }
+        let hasFixedWorkers: Bool =
+            seen[group.name].gate.examination?.hasFixedWorkers ?? deployment.profile.routerProgram?.hasFixedWorkers
+            ?? false
         let routable = state.instances.filter { instance in
-            guard instance.isAdmitted else { return false }
-            // The tests may be wrong about a deployment that has never answered, so it gets its router too.
             let verdict = seen[instance].verdict
-            return verdict.answers == .yes || verdict == .neverAnswered
+            if verdict.wrongText != nil { return !hasFixedWorkers }
+            guard instance.isAdmitted, !awaitsFirstResult(instance) else { return false }
+            // The tests may be wrong about a deployment that has never answered, so it gets its router too.
+            return if case .neverAnswered = verdict { true } else { verdict.answers == .yes }
         }
         let missing = roles.first { role in !routable.contains { $0.role == role } }
         return missing.map { .role($0) }

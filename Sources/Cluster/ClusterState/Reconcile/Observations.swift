@@ -166,6 +166,8 @@ public enum Gate: Sendable {
         public var blockedFor: [NodeID: Duration] = [:]
         public var sglang: Version?
         public var transfer: TransferRule?
+        /// That of the installed router. Nil for other groups, and if it is unknown.
+        public var hasFixedWorkers: Bool?
 
         /// When the examination has ended.
         public var foundAt = Instant.zero

@@ -90,6 +90,7 @@ public struct Reconciler: Sendable {
             unlessPaused(health.endFailed),
             trial.giveBack,
             health.eject,
+            health.ejectWrongText,
             health.readmit,
             health.recordAnswers,
             health.improveDiagnoses,

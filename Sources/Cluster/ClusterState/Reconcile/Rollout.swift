@@ -255,11 +255,12 @@ struct Rollout: Rules {
         let answersRequests = workers.filter { seen[$0].verdict.answers != .no }.canServe
         // The routers of `formerLayout` could not use the successors.
         if answersRequests, !state.formerLayout.isEmpty { return }
-        // While no request is answered, a test could only delay the service.
+        // While no request is answered, only wrong text keeps a group out.
         let needsTest = answersRequests && hasTests
         let ready = state.current.filter { new in
             guard new.stage == .testing, state.change(of: new) == nil else { return false }
-            return !needsTest || seen[new].verdict.tests == .healthy
+            guard needsTest else { return seen[new].verdict.wrongText == nil && !awaitsFirstResult(new) }
+            return seen[new].verdict.tests == .healthy
         }
         let compatible = ready.filter { new in workers.allSatisfy { state.canPair(new, $0) } }
         if compatible.isEmpty {

@@ -84,6 +84,12 @@ extension Rules {
         return !state.lacksPass(instance) || (seen.isUnverified && !hasTests)
     }
 
+    /// Whether the first tests of an instance are under way. If nothing else serves, clients wait only briefly.
+    func awaitsFirstResult(_ instance: Instance) -> Bool {
+        guard !instance.hasPassed, seen[instance].verdict.tests == .busy else { return false }
+        return !situation.hasPassed(timing.stableView, timeInStage(instance))
+    }
+
     /// Whether another group of the role gets requests, has given a right answer, and nothing speaks against it.
     func hasHealthyPeer(_ name: GroupName) -> Bool {
         state.workers.contains { peer in

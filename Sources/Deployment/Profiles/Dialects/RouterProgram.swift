@@ -85,6 +85,9 @@ public struct RouterProgram: Sendable {
 }
 
 extension Profile {
+    /// Nil without a router, and for one that glm-agent does not know.
+    public var routerProgram: RouterProgram? { router.flatMap { RouterProgram(command: $0.command) } }
+
     /// The name of the model in requests. It may contain placeholders.
     public var servedModel: String {
         let arguments = roles.first.map(arguments(of:)) ?? []

@@ -27,7 +27,7 @@ enum StartJudge {
 
     static func decide(_ round: inout GroupRound) -> GroupDecision {
         if let obstructed = decideObstructed(&round) { return obstructed }
-        if let stalled = decideStalled(&round) { return stalled }
+        if !round.view.lacksWorkers, let stalled = decideStalled(&round) { return stalled }
         var decision = GroupDecision(.starting, startingReason(round.view))
         // A restarted agent may have found an engine that already serves.
         let mayServe = round.view.ranks.first?.report?.isUnasked == true

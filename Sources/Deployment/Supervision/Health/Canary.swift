@@ -161,7 +161,9 @@ public struct Canary: Hashable, Sendable {
             if before.results.episode == nil, isTrusted { askSiblings(toRepeat: episode.call) }
             if episode.last.isDirect { forgetTimeouts() }
         }
-        let mayChangeVerdict = test.results.outcome != before.results.outcome || before.results.isFailing
+        let mayChangeVerdict =
+            test.results.outcome != before.results.outcome || before.results.isFailing
+            || test.unknownAnswers != before.unknownAnswers
         if mayChangeVerdict || before.asked != nil || (before.awaitsLongTest && !route.isEntry) { changes += 1 }
         return test.request?.call
     }
@@ -280,6 +282,7 @@ public struct Canary: Hashable, Sendable {
         var right = key.answers(of: engine)[call.answerIndex]
         // A model that gives the known answer to the short prompt should give it to the long one too.
         if right.isEmpty, key.answers(of: engine)[call.question] == known { right = known }
+        test.noteText(text, of: call)
         // Any text passes while `key` has no answer to the question.
         if gist == right || gist == known || right.isEmpty {
             test.pass(at: now)

@@ -70,6 +70,7 @@ public struct CanaryAnalysis: Sendable {
         for subject in subjects { keepFinding(of: subject, canary, at: now, wall: wall) }
         let horizon = now.earlier(by: interval * 2 + CanaryCall.longestWait)
         compareSpeeds(subjects, canary, after: before, since: horizon, at: now, wall: wall)
+        for (route, test) in tests { markWrongModel(route, test, canary, after: before, wall: wall) }
         markUnknownAnswers(subjects, canary)
         for (route, test) in tests { markLongFailures(route, test, canary) }
         warn(subjects, canary)
@@ -109,11 +110,13 @@ public struct CanaryAnalysis: Sendable {
         {
             wavering.insert(engine.shard)
         }
+        let lacksKnownAnswer: Bool =
+            canary.subjects[route.generator]?.engine.needsKnownAnswer == true && test.unknownAnswers?.isEmpty == false
         for engine in canary.sides(of: route).map(\.engine) where self[engine.shard] != .healthy {
             let shard = engine.shard
             let isNew = engine.awaitsTest || engine.hasPassed == false
             let lacksLongTest = isNew && !route.isEntry && test.awaitsLongTest
-            if results.episode == nil, results.outcome == .passed, !lacksLongTest {
+            if results.episode == nil, results.outcome == .passed, !lacksLongTest, !lacksKnownAnswer {
                 health[shard] = .healthy
             } else if results.episode == nil, results.outcome == .saturated {
                 health[shard] = .saturated
@@ -194,6 +197,20 @@ public struct CanaryAnalysis: Sendable {
         health[engine.shard] = subject.trustsTests ? .failing(finding, nil) : .neverAnswered(finding)
     }
 
+    /// A model that misses the known answer to every question gives wrong text. A restart would load the same model.
+    private mutating func markWrongModel(
+        _ route: CanaryRoute, _ test: RouteTest, _ canary: Canary, after before: [ShardID: Health], wall: WallTime
+    ) {
+        guard let engine: CanaryEngine = canary.subjects[route.generator]?.engine, engine.needsKnownAnswer == true,
+            canary.key.isUnverified(engine), self[engine.shard].toldFinding == nil,
+            test.unknownAnswers?.count == TestQuestion.all.count, let text: String = test.unknownAnswers?[0]
+        else { return }
+        health[engine.shard] = .neverAnswered(
+            CanaryFinding(
+                route: route.engines.map(\.group), .wrongText(text, expected: TestQuestion.all[0].knownAnswer),
+                route.prefill == nil ? .alone : .unexplained, since: before[engine.shard]?.toldFinding?.since ?? wall))
+    }
+
     private mutating func markUnverified(_ shard: ShardID, _ symptom: CanaryFinding.Symptom?) {
         var report = TestReport(.unverified)
         report.symptom = symptom
@@ -259,6 +276,7 @@ public struct CanaryAnalysis: Sendable {
 
     private mutating func markUnknownAnswers(_ subjects: [Subject], _ canary: Canary) {
         for subject in subjects where [.decode, .mixed].contains(subject.engine.role) {
+            guard subject.engine.needsKnownAnswer != true else { continue }
             guard canary.key.isUnverified(subject.engine), unverified[subject.engine.shard] == nil else { continue }
             let text = canary.key.sample(of: subject.engine)?.spaced
             markUnverified(subject.engine.shard, text.map { .wrongText($0, expected: TestQuestion.all[0].knownAnswer) })

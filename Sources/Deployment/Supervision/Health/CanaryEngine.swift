@@ -12,6 +12,8 @@ public struct CanaryEngine: Codable, Hashable, Sendable {
     public var rightAnswers: [TestQuestion.Gist] = []
     /// Whether its model knows no answer, so that its own first answers count as right.
     public var hasRandomWeights = false
+    /// True if it may serve only with a known answer. `watch` and a model with random weights need none.
+    public var needsKnownAnswer: Bool?
     /// Whether its revision or an earlier one has answered a test. If not, the tests may be what is wrong.
     public var isTestable = false
     /// Whether it has passed a test of any leader.

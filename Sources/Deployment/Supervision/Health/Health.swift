@@ -78,7 +78,7 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
         /// test beside the best one of an old group.
         case slow(factor: Int, best: Duration? = nil, old: Duration? = nil)
 
-        var isWrongText: Bool { if case .wrongText = self { true } else { false } }
+        public var isWrongText: Bool { if case .wrongText = self { true } else { false } }
     }
 
     public enum Evidence: Codable, Hashable, Sendable {

@@ -11,7 +11,7 @@ public enum HealthVerdict: Hashable, Sendable {
     /// `steadyFor` is nil while one of its agents is away.
     case serving(steadyFor: Duration?, tests: Health)
     /// See ``Health/neverAnswered(_:)``.
-    case neverAnswered
+    case neverAnswered(CanaryFinding)
     /// It may leave the routers. It does not end yet.
     case failing(CanaryFinding)
     /// It must end. The time is that of the failure, if it is known.
@@ -42,6 +42,12 @@ public enum HealthVerdict: Hashable, Sendable {
     /// Whether its tests run, so that their result is worth a wait.
     public var isTested: Bool {
         if case .serving(_, let tests) = self { tests != .unknown } else { finding != nil }
+    }
+
+    /// The finding if its tests get wrong text, also if it has never given a right one.
+    public var wrongText: CanaryFinding? {
+        let told: CanaryFinding? = if case .neverAnswered(let finding) = self { finding } else { finding }
+        return told?.symptom.isWrongText == true ? told : nil
     }
 
     /// Its failed tests.

@@ -34,6 +34,8 @@ struct RouteTest: Hashable, Sendable {
     var request: TestRequest?
     var results: RouteResults
     var dropped = DroppedQuestions()
+    /// The first text that each short question has got, until one gets its known answer. Nil from then on.
+    private(set) var unknownAnswers: [Int: String]? = [:]
     let createdAt: Instant
     /// The number of requests so far, and the last one.
     private(set) var turn = 0
@@ -158,6 +160,14 @@ struct RouteTest: Hashable, Sendable {
     }
 
     // MARK: - Results
+
+    mutating func noteText(_ text: String, of call: CanaryCall) {
+        if TestQuestion.gist(of: text) == TestQuestion.all[call.question].knownAnswer {
+            unknownAnswers = nil
+        } else if !call.kind.isLong, unknownAnswers?[call.question] == nil {
+            unknownAnswers?[call.question] = text.shortened(to: 60)
+        }
+    }
 
     mutating func pass(at now: Instant) {
         guard let request = request.take() else { return }
