@@ -136,9 +136,10 @@ model_path: /data/glm-5.1-w4a8
 # sets the values before an engine starts. This needs root. `glm-agent uninstall` restores the original values.
 # host_tuning: check
 
-# A host that reaches the ports of an engine can run code on the node. With check, doctor names these ports. With
-# apply, an nftables table closes them to all hosts except the nodes and firewall_trusted. This needs root and nft.
-# firewall: check
+# A host that reaches the ports of an engine can run code on the node. With apply, an nftables table closes them to all
+# hosts except the nodes and firewall_trusted. This needs root and nft; without them, the first start is refused. With
+# off they stay open, and status says so. With check, doctor also names them.
+# firewall: apply
 # firewall_trusted: [10.0.1.5, 10.0.2.0/24]
 
 # Whether this node, while it is a spare, keeps the weights in its page cache if they fit.

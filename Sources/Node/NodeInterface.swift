@@ -50,6 +50,9 @@ public enum NodeInput: Sendable {
     /// The last starts on this node, and the weights in its page cache.
     case loadsChanged(LoadReport)
     case keysRead(AgentReport.Keys)
+    /// See ``AgentReport/addresses`` and ``AgentReport/openPorts``.
+    case addressesRead([String])
+    case firewallChanged(OpenPorts?)
     /// An operator's request. The `answer` has the same number. `by` is the user or token that gave an order.
     case operate(RequestID, OperatorRequest, by: String? = nil)
     /// The result of `readLog` or `examine`.
@@ -94,6 +97,8 @@ public struct LaunchRequest: Hashable, Sendable {
     public let endpoints: [Endpoint]
     /// The file with the key that a router must demand.
     public var keyFile: String?
+    /// Whether the cluster has never served. Only then may open ports prevent the launch.
+    public var isFirstStart: Bool = false
 }
 
 /// The end of the preparation of a host.
@@ -101,6 +106,7 @@ public enum PreparationResult: Hashable, Sendable {
     case ready(InstalledSoftware)
     case portsInUse([PlannedPort])
     case noKey(String)
+    case openPorts(error: String)
 }
 
 /// The receiver of a result from this node.

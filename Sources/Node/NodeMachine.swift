@@ -210,7 +210,8 @@ public struct NodeMachine: Sendable {
             actions.append(requests.found(answer, for: recipient))
         case .canaryAnswered(let answer): if !leadership.isLeading { sendToLeader(.tested(answer)) }
         case .shard, .logFound, .prepared, .routerAnswered, .inherited, .noted,
-            .measured, .loadsChanged, .keysRead, .masterProbed, .dialled, .addressesTested:
+            .measured, .loadsChanged, .keysRead, .masterProbed, .dialled, .addressesTested, .addressesRead,
+            .firewallChanged:
             break
         }
         return .other(forDirectory: nil)

@@ -87,7 +87,7 @@ public final class Agent {
         let software = EngineSoftware(
             loop, configuration, environment: environment, scripts: examiner.engines, notes: notes)
         let tuner = HostTuner(loop, configuration, notes: notes) { driver.machine.hostPlan() }
-        firewall = Firewall(driver, configuration, notes: notes)
+        firewall = Firewall(driver, configuration)
         preparer = LaunchPreparer(
             software: software, tuner: tuner, firewall: firewall, ports: PortCheck(loop),
             listeners: examiner.listeners,

@@ -54,6 +54,8 @@ public struct AgentConfiguration: Sendable {
     public var firewall: HostTuningMode
     /// Addresses and networks that reach the engines, although they are no nodes.
     var firewallTrusted: [String]
+    /// Whether the nodes are only loopback addresses of one host, so that no other host is meant to reach them.
+    var isRehearsal: Bool
     /// Whether this node keeps the weights in its page cache while it is a spare.
     var warmsWeights: Bool
     /// The root of the node's file system: `/`, except in tests.

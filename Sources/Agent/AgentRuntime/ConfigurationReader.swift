@@ -39,12 +39,13 @@ struct ConfigurationReader: SettingsReader {
         let ascendEnvironment = mode(fields["ascend_environment"], or: AscendEnvironmentMode.source)
         let python = fields["python_environment"].flatMap(absolutePath)
         let hostTuning = mode(fields["host_tuning"], or: HostTuningMode.check)
-        let firewall = mode(fields["firewall"], or: HostTuningMode.check)
         let trusted = fields["firewall_trusted"]?.list(of: "addresses")?.compactMap(network) ?? []
         let listener = httpListener(fields["http_listen"])
         let agentPorts = [peerPort] + (listener.map { [$0.port] } ?? [])
         let deployment = DeploymentReader(root: root, read: read).deployment(
             fields, nodes: nodes, agentPorts: agentPorts)
+        let isRehearsal: Bool = Self.isRehearsal(nodes ?? [], deployment?.engine)
+        let firewall = mode(fields["firewall"], or: isRehearsal ? HostTuningMode.off : .apply)
         let webhooks = fields["notify"].map(Webhook.list) ?? []
         let allowed = allowed(fields["allow"])
         let former = (fields["also_allow"]?.list(of: "deployments") ?? []).compactMap { entry in
@@ -71,10 +72,14 @@ struct ConfigurationReader: SettingsReader {
             controlSocket: fields["control_socket"].flatMap(path) ?? "/run/glm-agent/agent.sock",
             peerPort: peerPort, httpListen: listener, deployment: deployment,
             ascendEnvironment: ascendEnvironment, pythonEnvironment: python, hostTuning: hostTuning,
-            firewall: firewall, firewallTrusted: trusted,
+            firewall: firewall, firewallTrusted: trusted, isRehearsal: isRehearsal,
             warmsWeights: warmsWeights,
             hostRoot: fields["host_root"].flatMap(absolutePath) ?? "/",
             webhooks: webhooks, accessPolicy: access, places: places(fields))
+    }
+
+    private static func isRehearsal(_ nodes: [ConfiguredNode], _ engine: EngineKind?) -> Bool {
+        nodes.allSatisfy { NumericAddress($0.address)?.isLoopback == true } && (nodes.count > 1 || engine == .rehearsal)
     }
 
     /// The positions of the fields, for the checks that only the node itself can make.

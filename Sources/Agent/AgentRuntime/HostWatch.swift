@@ -29,6 +29,7 @@ final class HostWatch {
     /// False while no interface has the address of this node.
     private(set) var hasOwnAddress = true
     var keyOfRouter: (ShardID) -> String? = { _ in nil }
+    private var addresses: [String]?
     private var isReadingKey = false
     private var lackedDescriptors = false
     private var due = Instant.zero
@@ -76,7 +77,9 @@ final class HostWatch {
     func readInterface() {
         let host = HostFacts.current()
         // The list is empty if it cannot be read.
-        guard !host.interfaces.isEmpty, isAddressOnInterface else { return }
+        guard !host.interfaces.isEmpty else { return }
+        report(host.sourceAddresses)
+        guard isAddressOnInterface else { return }
         hasOwnAddress = host.owns(own.address)
         guard let name = host.interface(of: own.address)?.name else {
             let problem = AgentProblem(
@@ -88,6 +91,15 @@ final class HostWatch {
         guard configuration.interface == nil, name != driver.machine.configuration.interface else { return }
         AgentLog()(.info, "\(own.address) is on \(name) now; engines use that interface from their next start on")
         driver.give(.interfaceChanged(name))
+    }
+
+    /// The floating address is left out, because it belongs to no node.
+    private func report(_ found: [String]) {
+        let floating: [String] = driver.machine.state.revisions.compactMap(\.deployment.endpoint?.address?.host)
+        let own: [String] = Array(found.filter { !floating.contains($0) }.prefix(NodeAddresses.limit))
+        guard own != addresses else { return }
+        addresses = own
+        driver.give(.addressesRead(own))
     }
 
     /// Without descriptors, each probe and each test of this agent fails, and would count against a sound engine.

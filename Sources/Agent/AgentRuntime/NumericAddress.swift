@@ -13,6 +13,8 @@ public struct NumericAddress: Hashable, Sendable {
         guard !text.contains("%"), let endpoint = try? Endpoint(host: text, port: 0).canonical() else { return nil }
         self.text = endpoint.host
     }
+
+    var isLoopback: Bool { text.hasPrefix("127.") || text == "::1" }
 }
 
 extension Endpoint {

@@ -23,6 +23,24 @@ public struct HostFacts: Hashable, Sendable {
             ?? (address.hasPrefix("127.") ? interfaces.first(where: \.isLoopback) : nil)
     }
 
+    /// The networks of containers and virtual machines. Other hosts use the same addresses for theirs.
+    private static let privateBridges: [String] = [
+        "docker", "podman", "cni", "nerdctl", "virbr", "lxcbr", "lxdbr", "kube-",
+    ]
+
+    /// The addresses from which this host may connect to others, sorted.
+    public var sourceAddresses: [String] {
+        let shared: [HostInterface] = interfaces.filter { interface in
+            let isOfDockerNetwork: Bool =
+                interface.name.hasPrefix("br-") && interface.name.count == 15
+                && interface.name.dropFirst(3).allSatisfy(\.isHexDigit)
+            return !isOfDockerNetwork && !Self.privateBridges.contains(where: interface.name.hasPrefix)
+        }
+        return shared.flatMap(\.addresses).filter { address in
+            address != "::1" && !address.hasPrefix("127.") && !address.hasPrefix("fe80:")
+        }.uniqued.sorted()
+    }
+
     /// Whether a server on this host can bind to that address.
     public func owns(_ address: String) -> Bool { interface(of: address) != nil }
 

@@ -114,6 +114,7 @@ private struct Table: Sendable {
         row("roster", \.roster.serial) { counterError($0) },
         list("member", \.roster.entries, check: { $0.node.validationError }),
         list("departure", \.roster.departures, check: { $0.node.validationError }),
+        list("addresses", \.addresses, key: { $0.node.name }),
         list("revision", \.revisions, key: { $0.number.key }, check: { counterError($0.number) }),
         row("file", \.file),
         list("file-change", \.fileChanges, key: { $0.number.key }, check: { counterError($0.number) }),

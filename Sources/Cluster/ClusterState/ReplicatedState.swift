@@ -35,6 +35,8 @@ public struct ReplicatedState: Hashable, Sendable {
     /// The node that was last seen with the floating address.
     var addressHolder: NodeID?
     public internal(set) var roster = Roster()
+    /// Sorted by node.
+    public internal(set) var addresses: [NodeAddresses] = []
     /// The newest term whose leader is known; 0 before the first.
     public internal(set) var electedTerm: UInt64 = 0
     /// The nodes that the leader has recorded as present, sorted.

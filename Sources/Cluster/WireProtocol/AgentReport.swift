@@ -23,14 +23,31 @@ public struct AgentReport: Hashable, Sendable {
     public var keyInForce: String?
     public var lacksKey = false
     public var routersWithOtherKey: [ShardID] = []
+    /// The addresses from which it may connect to other nodes. Nil until it has read them.
+    public var addresses: [String]?
+    /// Nil if no other host reaches its engines.
+    public var openPorts: OpenPorts?
 
     public init(version: String) { self.version = version }
+}
+
+/// Why other hosts reach the engines of a node.
+public enum OpenPorts: WireDocument, Hashable, Sendable {
+    /// The file has this value for `firewall`.
+    case chosen(String)
+    /// The first rules wait for the addresses of these nodes.
+    case awaitsAddresses([NodeID])
+    case failed(error: String)
+    /// Clients use the HTTP port of an engine itself.
+    case noRouter
+
+    public var validated: OpenPorts? { shortened }
 }
 
 extension AgentReport: CBORRecord {
     public func write(to output: inout CBORWriter) {
         // Only 2.2 reads the fifth field.
-        output.record(version, otherSettings, keyInForce, lacksKey, false, routersWithOtherKey)
+        output.record(version, otherSettings, keyInForce, lacksKey, false, routersWithOtherKey, addresses, openPorts)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -40,5 +57,8 @@ extension AgentReport: CBORRecord {
         lacksKey = try fields.next()
         _ = try fields.next() as Bool
         routersWithOtherKey = try fields.nextShortened()
+        guard !fields.isAtEnd else { return }
+        addresses = (try fields.next() as [String]?)?.prefix(NodeAddresses.limit).map { $0.shortened(to: 45) }
+        openPorts = try fields.next()
     }
 }

@@ -23,7 +23,7 @@ extension SettingChange {
         "access.": [[nil], ["monitor"], ["view"], ["read"]],
         "allow.": [[nil]],
         "firewall_trusted": [[nil]],
-        "firewall": [["apply"], [nil, "check", "off"]],
+        "firewall": [[nil, "apply"], ["check", "off"]],
         "http_listen": [["off"], [nil, "127.0.0.1:7601"]],
     ]
 

@@ -29,6 +29,8 @@ public struct SiteFacts {
     public var memfabric: Version?
     /// The best router of each node. A router that can demand a key is better.
     public var routers: [RouterProgram] = []
+    /// Why nodes cannot close the ports of their engines.
+    public var firewallFailures: [String] = []
     /// What could not be examined, and why.
     public var gaps: [String] = []
 
@@ -59,8 +61,16 @@ extension SiteFacts {
             shells.append { try ShellJob(loop, own, command: shellLine($0)) }
         }
         gaps = failures.filter { $0.node != own }.map { "a node was not examined: \($0)" }
+        try examineFirewall(with: shells)
         try examineWeights(in: model, with: shells)
         if engine.isSGLang { try examineSoftware(in: engine.image, with: shells) }
+    }
+
+    private mutating func examineFirewall(with shells: [Shell]) throws {
+        var trial: SiteFacts = SiteFacts()
+        let script: String = #"PATH=/usr/sbin:/sbin exec nft "$@""#
+        _ = try trial.ask(shells, for: "working nft", ["sh", "-c", script, "sh"] + FirewallTable.trial)
+        firewallFailures = trial.gaps
     }
 
     private mutating func examineWeights(in directory: String, with shells: [Shell]) throws {

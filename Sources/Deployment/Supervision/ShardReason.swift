@@ -11,6 +11,8 @@ public enum ShardReason: Codable, Hashable, Sendable {
     case portInUse(Endpoint, String)
     /// The node cannot use the file of `api_key_file`. The text says why.
     case noKey(String)
+    /// The cluster has never served, and the node cannot close the ports of its engines.
+    case openPorts(error: String)
     /// The file of the node does not allow the deployment.
     case notAllowed(AllowanceRefusal)
     /// The command cannot be translated for the installed program.

@@ -108,6 +108,7 @@ struct Controller: Sendable {
             next.recordService(record.service, record.capacity, since: record.since, stamp)
         }
         if let router = ReportReading(cluster: cluster).addressHolder { next.recordAddressHolder(router, stamp) }
+        next.recordAddresses { [reports = cluster.reports] in reports[$0]?.agent?.addresses }
         next.countFailedRequests(failures.unrecorded)
         next.recordHealth(instanceFacts, failedPercent: failures.percent)
         next.recordWaits(observer.lastingWaits, stamp)

@@ -48,7 +48,8 @@ extension StatusNote {
             .onProbation, .otherSettings, .mixedVersions, .stalls, .droppedQuestion,
             .cannotHoldAddress, .unreachedRouter, .clock:
             .warning
-        case .gate(_, .risk, _): .warning
+        case .openPorts(.failed, _): .error
+        case .gate(_, .risk, _), .openPorts: .warning
         case .unagreed, .gate, .trial, .idleSpares: .info
         }
     }
@@ -64,7 +65,9 @@ extension StatusNote {
 
     fileprivate var reporters: [NodeID] {
         switch self {
-        case .reported(_, let nodes), .otherKey(let nodes, _), .otherSettings(_, let nodes, _): nodes
+        case .reported(_, let nodes), .otherKey(let nodes, _), .otherSettings(_, let nodes, _),
+            .openPorts(_, let nodes):
+            nodes
         default: []
         }
     }

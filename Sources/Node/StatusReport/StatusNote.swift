@@ -34,6 +34,7 @@ enum StatusNote: Hashable {
     case otherSettings([String], on: [NodeID], recordedBy: NodeID?)
     case trial(ClusterStatus.Trial)
     case idleSpares(SecondGroups)
+    case openPorts(OpenPorts, on: [NodeID])
     /// Nil stands for a version before 2.2.
     case mixedVersions([String?], on: [[NodeID]])
     /// These nodes could not be asked for their logs, so orders may be lost.
@@ -66,7 +67,7 @@ extension StatusReport {
         ]
 
         return single.compactMap { $0 } + missedChanges(of: view.contacts.names) + testNotes + transferNotes
-            + nodeNotes + gateNotes
+            + firewallNotes + nodeNotes + gateNotes
             + routerNotes + addressNotes + clockNotes + connectionProblems.map { .connection($0) }
     }
 
@@ -79,6 +80,12 @@ extension StatusReport {
         let authorOfFile = state.fileChanges.last { !$0.hasFailed }?.author?.node
         return (lacking.isEmpty ? [] : [.otherKey(lacking, recordedBy: isDoubted(lacking) ? author : nil)])
             + settings.map { .otherSettings($0, on: $1, recordedBy: isDoubted($1) ? authorOfFile : nil) }
+    }
+
+    private var firewallNotes: [StatusNote] {
+        view.contacts.names.grouped { report(of: $0)?.agent?.openPorts }.compactMap { open, nodes in
+            open.map { .openPorts($0, on: nodes) }
+        }
     }
 
     private var testNotes: [StatusNote] {

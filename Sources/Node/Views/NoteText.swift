@@ -137,6 +137,21 @@ extension NodeNote {
     private static let raftWaits = "the Raft votes and the log of this node wait for it"
 }
 
+extension OpenPorts {
+    public func text(on nodes: [NodeID]) -> String {
+        let cause: String =
+            switch self {
+            case .chosen(let value): "The file says `firewall: \(value.printable)`; `firewall: apply` closes them"
+            case .awaitsAddresses(let nodes):
+                "The firewall waits for the addresses of \(nodes.names). Start or upgrade the agents there, "
+                    + "and that of the leader"
+            case .failed(let error): "firewall: \(error.printable). \(ShardReason.firewallRemedy)"
+            case .noRouter: "Clients use the engine's own HTTP port; `api_key_file` or `endpoint` adds a router"
+            }
+        return "ports of the engines are open on \(nodes.names), so other hosts can run code there. \(cause)"
+    }
+}
+
 extension NodeDifference {
     fileprivate var text: String {
         switch self {

@@ -134,6 +134,7 @@ extension StatusNote {
         case .trial(let trial):
             "revision \(trial.revision) \(trial.text). At its first failure, revision \(trial.returnsTo) returns"
         case .idleSpares(let second): second.advice
+        case .openPorts(let open, let nodes): open.text(on: nodes)
         case .mixedVersions(let versions, let nodes):
             "the agents have different versions: "
                 + zip(versions, nodes).map { "\($0 ?? "2.1 or earlier") on \($1.names)" }.joined(separator: "; ")

@@ -202,7 +202,9 @@ struct LocalShards: NodePart, Sendable {
             refuseLaunch(of: shard, into: &actions)
             return
         }
-        actions.append(.prepare(shard, preparation.request))
+        var request: LaunchRequest = preparation.request
+        request.isFirstStart = state.provenRevision == 0
+        actions.append(.prepare(shard, request))
     }
 
     /// The agent has prepared the host. A shard that was stopped in the meantime is not launched.
@@ -213,6 +215,7 @@ struct LocalShards: NodePart, Sendable {
             guard let port = ports.first else { return }
             drive(shard, .prepared(obstacle: .portInUse(port.endpoint, port.reason)), into: &actions)
         case .noKey(let error): drive(shard, .prepared(obstacle: .noKey(error)), into: &actions)
+        case .openPorts(let error): drive(shard, .prepared(obstacle: .openPorts(error: error)), into: &actions)
         case .ready(let software): launch(shard, with: software, into: &actions)
         }
     }

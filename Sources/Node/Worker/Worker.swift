@@ -27,6 +27,8 @@ struct Worker: NodePart, Sendable {
 
     /// The agent's notes about this node for operators.
     private var agentNotes: [NodeNote] = []
+    private var addresses: [String]?
+    private var openPorts: OpenPorts?
     /// A change of `metrics` or `loads` causes no message, because the next periodic report contains both.
     private var metrics: [ShardMetrics] = []
     private var loads = LoadReport()
@@ -83,6 +85,8 @@ struct Worker: NodePart, Sendable {
         case .measured(let measured): metrics = measured
         case .loadsChanged(let report): loads = report
         case .keysRead(let keys): files.keys = keys
+        case .addressesRead(let read): addresses = read
+        case .firewallChanged(let open): openPorts = open
         case .noted(let notes): agentNotes = Array(notes.prefix(Self.notesLimit))
         default: break
         }
@@ -106,6 +110,8 @@ struct Worker: NodePart, Sendable {
         current.loads = loads
         current.addressTest = witness.report
         current.agent = files.report(self)
+        current.agent?.addresses = addresses
+        current.agent?.openPorts = openPorts
         return current
     }
 
@@ -160,6 +166,8 @@ struct Worker: NodePart, Sendable {
         let inventory: SentInventory?
         let addressTest: AddressTest?
         let keys: AgentReport.Keys
+        let addresses: [String]?
+        let openPorts: OpenPorts?
 
         init(_ worker: Worker) {
             let view = worker.view
@@ -177,6 +185,8 @@ struct Worker: NodePart, Sendable {
             inventory = worker.sender.inventory
             addressTest = worker.witness.report
             keys = worker.files.keys
+            addresses = worker.addresses
+            openPorts = worker.openPorts
         }
     }
 }

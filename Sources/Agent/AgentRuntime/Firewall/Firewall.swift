@@ -1,5 +1,5 @@
-// Keeps the table of the firewall equal to the rules, as `firewall` says. The table stays when the agent ends. A
-// failure becomes a note, and stops no launch.
+// Keeps the table of the firewall equal to the rules, as `firewall` says, and reports open ports. The table stays when
+// the agent ends.
 
 import Ascend
 import Base
@@ -14,12 +14,13 @@ import Node
 import WireProtocol
 
 final class Firewall {
-    /// The same rules are loaded again after this time, because another program may have flushed all tables.
+    /// The same rules are loaded again after this time, because another program may have restored older ones.
     private static let reloadInterval = Duration.seconds(30)
 
     private let mode: HostTuningMode
     private let driver: NodeDriver
-    private let notes: AgentNotes
+    /// Nil if open ports are as expected, as in a rehearsal.
+    private let choice: OpenPorts?
     private let table: FirewallTable
     private let queue: FileQueue
     /// The part of the rules that the file of this node gives.
@@ -27,15 +28,16 @@ final class Firewall {
     private var owners: ListenerOwners
     private var loaded: (rules: FirewallRules, until: Instant)?
     private var failure: String?
+    private var openPorts: OpenPorts?
     /// A restarted agent first has an old state, whose rules could part the ranks of a running group.
     private var hasCaughtUp = false
     private var isBusy = false
     private var waiting: [(FirewallRules) -> Void] = []
 
-    init(_ driver: NodeDriver, _ configuration: AgentConfiguration, notes: AgentNotes) {
+    init(_ driver: NodeDriver, _ configuration: AgentConfiguration) {
         mode = configuration.firewall
         self.driver = driver
-        self.notes = notes
+        choice = configuration.places["firewall"].map { _ in .chosen(configuration.firewall.rawValue) }
         table = FirewallTable(driver.loop, root: configuration.root, stateDirectory: configuration.stateDirectory)
         queue = FileQueue(driver.loop)
         owners = ListenerOwners(stateDirectory: configuration.stateDirectory)
@@ -46,20 +48,23 @@ final class Firewall {
     /// Removes the table of an earlier run, if nothing would keep it up to date.
     func start() {
         guard mode != .apply, table.isRecorded else { return }
-        table.remove { [self] in note($0) }
+        table.remove { failure in
+            if let failure { AgentLog()(.warning, "the firewall cannot be removed: \(failure)") }
+        }
     }
 
     /// Follows the agreed state and the listeners.
     func update() {
-        guard mode == .apply, waiting.isEmpty else { return }
+        guard mode == .apply else { return report(choice) }
+        guard waiting.isEmpty else { return }
         refresh { _ in }
     }
 
-    /// Closes the ports of a shard before it starts.
-    func prepareLaunch(completion: @escaping () -> Void) {
-        guard mode == .apply else { return completion() }
+    /// Closes the ports of a shard before it starts. `completion` gets nil, or why that has failed.
+    func prepareLaunch(completion: @escaping (String?) -> Void) {
+        guard mode == .apply else { return completion(nil) }
         hasCaughtUp = true
-        refresh { _ in completion() }
+        refresh { [self] _ in completion(failure) }
     }
 
     /// What other hosts reach. Nil if the firewall is off.
@@ -102,24 +107,50 @@ final class Firewall {
         switch found {
         case .success(let found): (owners, rules.listening) = (found, found.ports)
         case .failure(let error):
-            note("\(error)")
+            note("\(error)", rules)
             return completion(rules)
         }
         hasCaughtUp = hasCaughtUp || driver.machine.hasAppliedAll
-        let isLoaded = loaded.map { $0.rules == rules && driver.loop.now < $0.until } ?? false
-        guard mode == .apply, hasCaughtUp, !isLoaded || failure != nil else {
+        guard mode == .apply else { return completion(rules) }
+        guard hasCaughtUp else { return restore(rules, completion: completion) }
+        // The first rules could cut the connections of a group that already runs.
+        let unknown: [NodeID] = table.isRecorded ? [] : driver.machine.state.enginesWithUnknownAddresses
+        guard unknown.isEmpty else {
+            report(.awaitsAddresses(unknown))
             return completion(rules)
         }
+        let isLoaded = loaded.map { $0.rules == rules && driver.loop.now < $0.until } ?? false
+        guard !isLoaded || failure != nil || isFlushed else { return completion(rules) }
         table.load(rules.lines) { [self, rules] failure in
             loaded = (rules, driver.loop.now + Self.reloadInterval)
-            note(failure)
+            note(failure, rules)
             completion(rules)
         }
     }
 
-    private func note(_ failure: String?) {
+    /// Whether the kernel lacks the rules, as after a reload of `nftables.service`. If it cannot tell, nft says why.
+    private var isFlushed: Bool { (try? NftablesTable(table.name, .inet).rules())?.isEmpty ?? true }
+
+    /// Without the agreed state, the rules of the last run are the best ones.
+    private func restore(_ rules: FirewallRules, completion: @escaping (FirewallRules) -> Void) {
+        guard table.isRecorded, !rules.listening.shards.isEmpty, isFlushed else { return completion(rules) }
+        table.loadRecorded { [self] failure in
+            note(failure, rules)
+            completion(rules)
+        }
+    }
+
+    private func note(_ failure: String?, _ rules: FirewallRules) {
         self.failure = failure
-        notes.set(.firewall, failure.map { [.untuned(setting: "firewall: \($0)", wasTried: true)] } ?? [])
+        guard mode == .apply else { return }
+        report(failure.map { .failed(error: $0) } ?? (rules.servesFromEngine ? .noRouter : nil))
+    }
+
+    private func report(_ new: OpenPorts?) {
+        guard new != openPorts else { return }
+        openPorts = new
+        if let new { AgentLog()(.warning, new.text(on: [driver.machine.configuration.local])) }
+        driver.give(.firewallChanged(new))
     }
 }
 

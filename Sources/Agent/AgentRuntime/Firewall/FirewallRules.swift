@@ -32,6 +32,8 @@ struct FirewallRules: Hashable, Sendable {
     var planned = PortSet([])
     /// The ports for clients.
     var service = PortSet([])
+    /// Whether one of them belongs to an engine that demands no key.
+    var servesFromEngine: Bool = false
     var listening = ListeningPorts()
 
     /// The ports of the shards that only nodes need, as far as they are known.
@@ -86,6 +88,9 @@ extension FirewallRules {
         revoked = state.roster.departures.filter(\.credential.isRevoked)
             .compactMap { NumericAddress($0.node.address) }.filter { !agreed.contains($0) }
         nodes = state.roster.isAgreed ? agreed : members.compactMap { NumericAddress($0.address) }
+        nodes += state.addresses.filter { state.roster.contains($0.node) }.flatMap(\.addresses)
+            .compactMap(NumericAddress.init)
+        servesFromEngine = false
         var (claimed, serving, ending) = ([ClosedRange<Int>](), [UInt16](), [UInt16]())
         for instance in state.instances {
             let group = instance.assignment
@@ -104,6 +109,7 @@ extension FirewallRules {
                 continue
             }
             if isService { serving.append(group.http.port) }
+            if isService, group.role.isEngine, profile.engineKey == nil { servesFromEngine = true }
             // The filter sees the port of the endpoint also for a router on its second port.
             if group.role == .router, let port = profile.router?.port { serving.append(UInt16(clamping: port)) }
             let map = PortMap(profile: profile, group: group, rank: rank, generation: instance.generation)

@@ -110,8 +110,8 @@ final class LaunchPreparer {
     }
 
     /// This follows the check, because the firewall spares a port as long as another program listens on it.
-    private func closePorts(_: LaunchRequest, end: @escaping (PreparationResult?) -> Void) {
-        firewall.prepareLaunch { end(nil) }
+    private func closePorts(_ request: LaunchRequest, end: @escaping (PreparationResult?) -> Void) {
+        firewall.prepareLaunch { failure in end(request.isFirstStart ? failure.map { .openPorts(error: $0) } : nil) }
     }
 
     private func findSoftware(_ request: LaunchRequest, end: @escaping (PreparationResult?) -> Void) {

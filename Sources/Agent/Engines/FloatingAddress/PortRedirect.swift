@@ -8,11 +8,9 @@ import EventLoop
 import Glibc
 
 /// The table of one floating address.
-struct PortRedirect {
-    private typealias Bytes = [UInt8]
-
+struct PortRedirect: NftablesMessages {
     private enum Operation: UInt16 {
-        case newTable = 0, deleteTable = 2, newChain = 3, newRule = 6, getRules = 7, deleteRules = 8
+        case newTable = 0, deleteTable = 2, newChain = 3, newRule = 6, deleteRules = 8
     }
 
     private let endpoint: Endpoint
@@ -20,6 +18,8 @@ struct PortRedirect {
     private var wanted: (port: UInt16?, rules: [Bytes])?
 
     init(endpoint: Endpoint) { self.endpoint = endpoint }
+
+    var subject: String { endpoint.description }
 
     /// Tries a redirect without a change.
     func check() throws(UVError) { try send(rules(to: endpoint.port), commits: false) }
@@ -43,7 +43,8 @@ struct PortRedirect {
 
     // MARK: - Rules
 
-    private var table: Bytes { text(1, "glm-agent-\(endpoint.host)") }
+    private var name: String { "glm-agent-\(endpoint.host)" }
+    private var table: Bytes { text(1, name) }
 
     private enum Hook: Int32 { case prerouting = 0, input, output = 3, postrouting }
     private enum Direction: UInt8 { case original, reply }
@@ -136,64 +137,10 @@ struct PortRedirect {
         _ = try exchange([begin, message(.newTable, table), messages, end].flatMap { $0 })
     }
 
-    /// The rules of the table, without the number that every change of any table raises.
-    private func listRules() throws(UVError) -> [Bytes] {
-        let dump: UInt16 = 0x300
-        let answers = try exchange(frame(10 << 8 | Operation.getRules.rawValue, [2, 0, 0, 0] + table, flags: dump))
-        return answers.map { Bytes($0.dropFirst(4)) }.filter { $0.starts(with: table) }
-    }
-
-    /// - Returns: the bodies of the first answers.
-    private func exchange(_ request: Bytes) throws(UVError) -> [Bytes] {
-        let (operation, subject) = ("use nftables for", endpoint.description)
-        let (netfilter, errorType): (Int32, UInt16) = (12, 2)
-        let descriptor = try systemCall(operation, subject) {
-            socket(AF_NETLINK, Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue), netfilter)
-        }
-        defer { close(descriptor) }
-        try systemCall(operation, subject) { Int32(Glibc.send(descriptor, request, request.count, 0)) }
-        var buffer = Bytes(repeating: 0, count: 8192)
-        let count = recv(descriptor, &buffer, 8192, Int32(MSG_DONTWAIT))
-        var rest = buffer.prefix(max(count, 0))
-        var bodies: [Bytes] = []
-        while rest.count >= 20 {
-            let length = max(Int(rest.withUnsafeBytes { $0.loadUnaligned(as: UInt32.self) }), 20)
-            let type = rest.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: 4, as: UInt16.self) }
-            let code = rest.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: 16, as: Int32.self) }
-            if type == errorType { throw UVError(errno: -code, operation: operation, subject: subject) }
-            bodies.append(Bytes(rest.prefix(length).dropFirst(16)))
-            rest = rest.dropFirst((length + 3) & ~3)
-        }
-        return bodies
-    }
+    private func listRules() throws(UVError) -> [Bytes] { try NftablesTable(name, .ip).rules() }
 
     private func message(_ operation: Operation, _ attributes: Bytes) -> Bytes {
         let create: UInt16 = [.newTable, .newChain, .newRule].contains(operation) ? 0x400 : 0
         return frame(10 << 8 | operation.rawValue, [2, 0, 0, 0] + attributes, flags: create)
-    }
-
-    private func frame(_ type: UInt16, _ body: Bytes, flags: UInt16 = 0) -> Bytes {
-        [bytes(UInt32(16 + body.count)), bytes(type), bytes(flags | 1), bytes(UInt64(0)), body].flatMap { $0 }
-    }
-
-    private func attribute(_ type: UInt16, _ value: Bytes) -> Bytes {
-        let padding = Bytes(repeating: 0, count: -value.count & 3)
-        return [bytes(UInt16(4 + value.count)), bytes(type), value, padding].flatMap { $0 }
-    }
-
-    private func nested(_ type: UInt16, _ members: [Bytes]) -> Bytes {
-        attribute(type | 0x8000, members.flatMap { $0 })
-    }
-
-    private func text(_ type: UInt16, _ value: String) -> Bytes {
-        attribute(type, value.utf8 + [0])
-    }
-
-    private func number(_ type: UInt16, _ value: Int32) -> Bytes {
-        attribute(type, bytes(value.bigEndian))
-    }
-
-    private func bytes(_ value: some FixedWidthInteger) -> Bytes {
-        withUnsafeBytes(of: value) { Bytes($0) }
     }
 }

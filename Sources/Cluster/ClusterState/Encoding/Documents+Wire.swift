@@ -18,6 +18,7 @@ extension RecordedOrder: WireDocument {}
 extension Maintenance: WireDocument {}
 extension MaintenanceOrder: WireDocument {}
 extension Pause: WireDocument {}
+extension NodeAddresses: WireDocument {}
 extension FallbackRecord: WireDocument {}
 extension Taint: WireDocument {}
 extension LossCost: WireDocument {}

@@ -24,8 +24,9 @@ func checkConfiguration(_ invocation: Invocation) throws -> ExitCode {
     }
     let (configuration, problems) = AgentConfiguration.loadAndCheck(path, on: .current())
     configuration?.activatePython()
-    let errors = try problems.errors + problems.obstacles + (configuration.map(refusedKey) ?? [])
-    var warnings = problems.warnings
+    let firewall: ConfigurationProblems = try configuration?.checkFirewall() ?? ConfigurationProblems()
+    var errors = try problems.errors + problems.obstacles + firewall.errors + (configuration.map(refusedKey) ?? [])
+    var warnings = problems.warnings + firewall.warnings
     if let configuration, errors.isEmpty {
         let missing = try missingSGLang(configuration.deployment, root: configuration.root)
         warnings += missing.map { configuration.diagnostic("engine", $0) }

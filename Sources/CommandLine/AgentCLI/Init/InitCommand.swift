@@ -7,6 +7,7 @@ import Fleet
 import Planning
 import Profiles
 import Shell
+import Supervision
 import YAML
 
 private func writeNewFile(_ invocation: Invocation) throws -> ExitCode {
@@ -76,8 +77,12 @@ extension Invocation {
             }
         }
         let question = "Whoever reaches an engine can run code on its node. Close the engines' ports to other hosts?"
-        file.firewall = try answer(.firewall, "yes or no", question, or: "no") {
-            yesOrNo($0).map { $0 ? "apply" : "check" }
+        file.firewall = try answer(.firewall, "yes or no", question, or: "yes") {
+            yesOrNo($0).map { $0 ? "apply" : "off" }
+        }
+        if file.firewall == "apply", !facts.firewallFailures.isEmpty {
+            let failures: String = facts.firewallFailures.joined(separator: "\n  ")
+            console.warn(["the first start will be refused:\n  \(failures)\n  \(ShardReason.firewallRemedy)"])
         }
         return file
     }
@@ -184,7 +189,7 @@ private struct NewFile {
     var second: SecondGroups?
     var demandsKey = false
     var endpoint = "balancer"
-    var firewall = "check"
+    var firewall = "apply"
 
     static let keylessWarning = "The service demands no key. Whoever reaches it can use it."
 
@@ -233,7 +238,7 @@ extension OptionSpec {
         "second-groups", value: "yes|no", "run two groups of each role, so that one serves while the other loads")
     fileprivate static let keyless = OptionSpec("keyless", "demand no key from the clients")
     fileprivate static let firewall = OptionSpec(
-        "firewall", value: "yes|no", "close the ports of the engines to other hosts (default: no)")
+        "firewall", value: "yes|no", "close the ports of the engines to other hosts (default: yes)")
 }
 
 extension CommandSpec {

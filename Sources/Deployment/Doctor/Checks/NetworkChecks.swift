@@ -161,7 +161,7 @@ extension Checker {
                 "glm-agent does not close the ports \(PortSet(Array(ports.prefix(24))))\(more). "
                     + "A host that reaches an engine can run code on this node",
                 remedy: failure == nil
-                    ? "set firewall: apply in agent.yaml; or firewall: off, if the network is closed"
+                    ? "remove `firewall: check` from agent.yaml; or write firewall: off, if the network is closed"
                     : "")
         case .closed(let spared) where !spared.isEmpty:
             // The command of an operator may start the engine where the agent does not recognise it.

@@ -73,7 +73,7 @@ extension ShardReason {
             .servesOnlyInLog(for: time, result.withoutEngineText)
         case .probesFail(let time, let result): .probesFail(for: time, result.withoutEngineText)
         case .noWorkers(let response): .noWorkers(withoutBody(response))
-        case .portInUse, .noKey, .notAllowed, .untranslatable, .softwareChanged, .superseded,
+        case .portInUse, .noKey, .openPorts, .notAllowed, .untranslatable, .softwareChanged, .superseded,
             .launchFailed, .deploymentUnknown, .blocked, .broken, .exited, .stoppedByOther:
             self
         }

@@ -4,10 +4,16 @@ import Base
 import Profiles
 
 extension ShardReason {
+    /// Both ways out for a node on which the firewall fails.
+    public static let firewallRemedy: String =
+        "Install nftables there, and run the agent as root with CAP_NET_ADMIN. "
+        + "Or, in a closed network, write `firewall: off`"
+
     public var text: String {
         switch self {
         case .portInUse(let endpoint, let finding): "\(endpoint) \(finding)"
         case .noKey(let error): "api_key_file: \(error)"
+        case .openPorts(let error): "the ports of the engines cannot be closed: \(error). \(Self.firewallRemedy)"
         case .notAllowed(let refusal): refusal.text
         case .untranslatable(let refusal): refusal.description
         case .launchFailed(let error): error
