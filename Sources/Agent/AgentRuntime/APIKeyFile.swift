@@ -9,6 +9,9 @@ public enum APIKey {
         "create it with: (umask 077; openssl rand -hex 32 > \(path))"
     }
 
+    /// 256 bits. The default generator uses getrandom(2).
+    public static func random() -> String { hexadecimal((0..<32).map { _ in UInt8.random(in: .min ... .max) }) }
+
     /// The key in the content of a file, without the line break after it.
     /// - Throws: why no router can use it, with the remedy. The message never has the content.
     public static func read(_ bytes: [UInt8], from path: String) throws(PlainError) -> String {

@@ -204,7 +204,7 @@ public final class Agent {
             }
         case .launch(let shard, let spec, let engine):
             shards.launch(
-                shard, preparer.withKey(spec), engine, base: preparer.handOver(spec, engine),
+                shard, preparer.withKeys(spec), engine, base: preparer.handOver(spec, engine),
                 compileCache: loads.launches(shard, engine))
         case .stop(let shard, let grace): shards.stop(shard, grace: grace)
         case .forget(let shard):
@@ -219,7 +219,7 @@ public final class Agent {
         case .testAddresses(let endpoints): engines.testAddresses(endpoints)
         case .takeAddress: shards.takeAddress()
         case .callRouter(let shard, let http, let call):
-            engines.send(call, to: shard, at: http, apiKey: shards.apiKey(of: shard))
+            engines.send(call, to: shard, at: http, apiKey: shards.apiKey(of: shard), adminKey: shards.adminKey(of: shard))
         case .readLogsNow(let shard): shards.examine(shard)
         case .readLog(let recipient, let shard, let lastLines, let from):
             shards.logs.read(shard, lastLines: lastLines, from: from) { [driver] in

@@ -121,8 +121,8 @@ final class EngineClients {
         }
     }
 
-    func send(_ call: RouterCall, to router: ShardID, at http: Endpoint, apiKey: String?) {
-        routers.send(call, to: http, apiKey: apiKey) {
+    func send(_ call: RouterCall, to router: ShardID, at http: Endpoint, apiKey: String?, adminKey: String?) {
+        routers.send(call, to: http, apiKey: apiKey, adminKey: adminKey) {
             [driver] in driver.give(.routerAnswered(router, $0))
         }
     }

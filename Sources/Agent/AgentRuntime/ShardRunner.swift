@@ -36,6 +36,7 @@ final class ShardRunner {
     private var lingering: [ShardID: [Int32]] = [:]
     /// What each router hears of other clusters.
     private var conflicts: [ShardID: AgentProblem] = [:]
+    private var withoutAdminKey: Set<ShardID> = []
     /// The names of shards that run here without a record.
     private var abandoned: Set<String> = []
     private var abandonedTimer: LoopTimer?
@@ -101,7 +102,9 @@ final class ShardRunner {
         }
     }
 
-    func apiKey(of shard: ShardID) -> String? { host?.apiKey(of: shard) }
+    func apiKey(of shard: ShardID) -> String? { host?.spec(of: shard)?.apiKey }
+
+    func adminKey(of shard: ShardID) -> String? { host?.spec(of: shard)?.adminKey }
 
     func forget(_ shard: ShardID, lastFailure: Generation?) {
         host?.forget(shard, lastFailure: lastFailure)
@@ -156,6 +159,7 @@ final class ShardRunner {
     private func runs(_ shard: ShardID, _ processID: Int32?, _ input: ShardInput) {
         driver.give(.shard(shard, input))
         logs.watch.follow(shard, processID: processID)
+        noteAdminKey(shard, isMissing: host?.spec(of: shard)?.adminKeysFlag != nil && adminKey(of: shard) == nil)
         if let processID { watchWork(of: shard, below: processID, LoadWork()) }
         markKnown(shard)
     }
@@ -194,6 +198,7 @@ final class ShardRunner {
         workTimers[shard] = nil
         noteLingering(shard, nil)
         noteConflict(shard, nil)
+        noteAdminKey(shard, isMissing: false)
         logs.watch.finish(shard, endedAt: time) { [weak self] in
             self?.driver.give(.shard(shard, input))
             self?.markKnown(shard)
@@ -207,6 +212,18 @@ final class ShardRunner {
     private func noteLingering(_ shard: ShardID, _ processIDs: [Int32]?) {
         lingering[shard] = processIDs
         notes.set(.processes, lingering.sorted { $0.key < $1.key }.map { .unkillable($0, processIDs: $1) })
+    }
+
+    private func noteAdminKey(_ router: ShardID, isMissing: Bool) {
+        if isMissing { withoutAdminKey.insert(router) } else { withoutAdminKey.remove(router) }
+        notes.set(
+            .adminKey,
+            withoutAdminKey.sorted().map(\.group).map { (group: GroupName) -> NodeNote in
+                .routerWarning(
+                    router: group,
+                    "clients can change its workers and flush its caches. "
+                        + "With sglang-router 0.3.1 or later installed, run `glm-agent restart \(group)`")
+            })
     }
 
     private func noteConflict(_ router: ShardID, _ problem: AgentProblem?) {

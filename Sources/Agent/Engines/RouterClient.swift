@@ -25,11 +25,12 @@ public final class RouterClient {
         endpoints = EndpointClient(client, timeLimit: Self.timeLimit)
     }
 
-    /// Makes one call and reports its result.
+    /// Makes one call and reports its result. A router without an `adminKey` takes the key of its clients.
     public func send(
-        _ call: RouterCall, to router: Endpoint, apiKey: String? = nil, completion: @escaping (RouterAnswer) -> Void
+        _ call: RouterCall, to router: Endpoint, apiKey: String? = nil, adminKey: String? = nil,
+        completion: @escaping (RouterAnswer) -> Void
     ) {
-        endpoints.apiKey = apiKey
+        endpoints.apiKey = adminKey ?? apiKey
         var paths = SGLang.Endpoint.routerWorkers.paths
         if call == .list { paths += SGLang.Endpoint.metrics.paths }
         let request = { Self.request(call, to: $0, apiKey: apiKey) }

@@ -23,12 +23,13 @@ extension LaunchSpec {
         return words
     }
 
-    var apiKey: String? { Argument.list(argv).last { $0.flag == "--api-key" }?.values.first }
+    public var apiKey: String? { Argument.list(argv).last { $0.flag == "--api-key" }?.values.first }
 
     /// The secret values. Short ones are left out, because they would match ordinary text.
     func secrets(inheriting inherited: [NamedValue]) -> [String] {
         let variables = (environment + inherited).filter { $0.masked != $0 }.map(\.value)
-        return (Argument.list(words.secret).flatMap(\.values) + variables).filter { $0.count >= 8 }
+        let keys = Argument.list(words.secret).flatMap(\.values) + [adminKey].compactMap { $0 }
+        return (keys + variables).filter { $0.count >= 8 }
     }
 
     /// A command with the same effect that takes the secret arguments from a variable, which other users cannot read.

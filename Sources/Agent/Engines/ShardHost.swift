@@ -110,7 +110,7 @@ public final class ShardHost {
     }
 
     /// The key with which a shard was launched. The deployment or the file may have another one by now.
-    public func apiKey(of shard: ShardID) -> String? { links[shard]?.launch.spec.apiKey }
+    public func spec(of shard: ShardID) -> LaunchSpec? { links[shard]?.launch.spec }
 
     /// The records that ``adoptAll()`` could not read, each with its path.
     public private(set) var unreadable: [String] = []

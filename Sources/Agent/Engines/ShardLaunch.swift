@@ -59,8 +59,9 @@ public struct ShardLaunch: JSONInlined, Hashable, Sendable {
 
     /// The variables of the engine. In a container CANN logs into the shard's directory, where the agent can read.
     var environment: [NamedValue] {
-        if engine == .rehearsal, spec.role == .router, let key = spec.apiKey {
-            return spec.environment + [NamedValue("GLM_REHEARSAL_API_KEY", key)]
+        if engine == .rehearsal, spec.role == .router {
+            let keys = [("GLM_REHEARSAL_API_KEY", spec.apiKey), ("GLM_REHEARSAL_ADMIN_KEY", spec.adminKey)]
+            return spec.environment + keys.compactMap { name, key in key.map { NamedValue(name, $0) } }
         }
         guard engine.image != nil else { return spec.environment }
         return [NamedValue(PlogDirectory.variable, directory.path + "/ascend")] + spec.environment

@@ -208,10 +208,7 @@ extension SharedConfiguration {
 }
 
 extension NodeFile {
-    /// 256 bits. The default generator uses getrandom(2).
-    public static func randomKey() -> NodeFile {
-        NodeFile((hexadecimal((0..<32).map { _ in UInt8.random(in: .min ... .max) }) + "\n").utf8)
-    }
+    public static func randomKey() -> NodeFile { NodeFile((APIKey.random() + "\n").utf8) }
 
     var isJoinToken: Bool { text.hasPrefix(JoinToken.prefix) }
 

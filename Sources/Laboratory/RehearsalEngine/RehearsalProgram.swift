@@ -33,7 +33,10 @@ public enum RehearsalProgram {
             case PythonCommand.router:
                 // The agent keeps a key out of the arguments, which every user can read.
                 let key = environment["GLM_REHEARSAL_API_KEY"].map { ["--api-key", $0] } ?? []
-                return try runRouter(loop, argv + key)
+                let admin = environment["GLM_REHEARSAL_ADMIN_KEY"].map {
+                    ["--control-plane-api-keys", "a:a:admin:\($0)"]
+                }
+                return try runRouter(loop, argv + key + (admin ?? []))
             default:
                 writeLine("/usr/bin/python3: No module named \(module) in the rehearsal")
                 return 1

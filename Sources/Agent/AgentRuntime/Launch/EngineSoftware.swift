@@ -34,6 +34,11 @@ final class EngineSoftware {
     /// What the last preflight has found for each Python of an engine.
     private var faults: [[AnyHashable]: [SoftwareFault]] = [:]
 
+    private var routerVersion: Version?
+
+    /// Whether the installed router would refuse to start with an admin key.
+    var routerLacksAdminKeys: Bool { routerVersion.map(RouterProgram.lacksAdminKeys) ?? false }
+
     init(
         _ loop: Loop, _ configuration: AgentConfiguration, environment: [String: String],
         scripts: AscendEnvironment, notes: AgentNotes
@@ -137,6 +142,8 @@ final class EngineSoftware {
                 [(own.isModule ? own.name : spec.argv[0], own.isModule)]
                 + others.map { ($0.name, $0.isModule) }
             finder.findRouter(among: routers, python: python, source: source, within: Self.searchLimit) {
+                self.routerVersion = Version($0)
+            } completion: {
                 let router: Fact<[String]> = Self.fact($0, from: python).flatMap { name in
                     guard let name else { return .unknown(Gap(.notInstalled, own.name, "")) }
                     return .known(name.contains("/") ? [name] : [python, "-m", name])

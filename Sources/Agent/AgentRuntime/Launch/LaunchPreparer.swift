@@ -54,9 +54,10 @@ final class LaunchPreparer {
         return software.base(for: spec, engine)
     }
 
-    /// The launch with the key in place of the name of its file.
-    func withKey(_ spec: LaunchSpec) -> LaunchSpec {
+    /// The launch with the key in place of the name of its file, and with a new admin key.
+    func withKeys(_ spec: LaunchSpec) -> LaunchSpec {
         var spec = spec
+        if !software.routerLacksAdminKeys { spec.setAdminKey(APIKey.random()) }
         if spec.role == .router, let flag = spec.argv.dropLast().firstIndex(of: "--api-key"),
             let key = keys[spec.argv[flag + 1]]
         {

@@ -45,13 +45,18 @@ public final class SGLangFinder {
 
     /// Finds the first installed router among Python modules and executables. The result is the name of the module or
     /// the path of the executable, or nil if none is installed. The other parameters are those of ``find``. A broken
-    /// package counts as installed, as its own error message explains best what is wrong.
+    /// package counts as installed, as its own error message explains best what is wrong. `onVersion` first gets the
+    /// version of the package sglang-router, if it is installed.
     public func findRouter(
         among routers: [(name: String, isModule: Bool)], python: String, source: [String],
-        within limit: Duration, completion: @escaping (Result<String?, PlainError>) -> Void
+        within limit: Duration, onVersion: @escaping (String) -> Void = { _ in },
+        completion: @escaping (Result<String?, PlainError>) -> Void
     ) {
-        let question = Self.routerQuestion(among: routers)
+        let question = Self.routerQuestion(among: routers) + "\n" + Self.question(about: Self.router)
         ask(python, question, source, limit, completion) { result in
+            if let version = Self.version(of: Self.router, in: result.text.split(separator: "\n")) {
+                onVersion(version)
+            }
             if result.exit == .exited(code: Self.missingCode) { return .some(nil) }
             guard result.exit == .exited(code: 0) else { return nil }
             // Python or the container runtime may print warnings beside the answer.
@@ -92,12 +97,25 @@ public final class SGLangFinder {
     public static let versionQuestion = """
         import importlib.metadata as m
         print(m.version("sglang"))
-        for wheel in m.distributions(name="\(memfabric)"): print("\(memfabric)", wheel.version)
+        \(question(about: memfabric))
         """
+
+    private static let router: String = "sglang-router"
+
+    private static func question(about wheel: String) -> String {
+        """
+        import importlib.metadata as m
+        for wheel in m.distributions(name="\(wheel)"): print("\(wheel)", wheel.version)
+        """
+    }
+
+    private static func version(of wheel: String, in lines: [some StringProtocol]) -> String? {
+        lines.first { $0.hasPrefix("\(wheel) ") }?.split(separator: " ").last.map { String($0) }
+    }
 
     /// The version of MemFabric in the answer to `versionQuestion`.
     public static func memfabric(in lines: [some StringProtocol]) -> String? {
-        lines.first { $0.hasPrefix("\(memfabric) ") }?.split(separator: " ").last.map { String($0) }
+        version(of: memfabric, in: lines)
     }
 
     /// Python uses this exit code for nothing else.

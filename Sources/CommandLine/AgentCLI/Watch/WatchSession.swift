@@ -164,7 +164,8 @@ extension CommandFailure {
             self.init(
                 "http://\(endpoint) " + (hasKey ? "refuses the key" : "demands a key"),
                 whatToDo:
-                    "Put the value of its --api-key into a file, and name that file with --api-key-file."
+                    "Put the value of its --api-key into a file, and name that file with --api-key-file. "
+                    + "A router of glm-agent shows its workers only to its agent; use `glm-agent status` there."
             )
         case .notSGLang(let endpoint, let response):
             self.init(

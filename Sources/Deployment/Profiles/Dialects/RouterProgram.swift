@@ -20,6 +20,8 @@ public struct RouterProgram: Sendable {
     public let isModule: Bool
     /// Whether only a restart can change its workers.
     public let hasFixedWorkers: Bool
+    /// The flag with the keys that may manage it. Nil if it has no such routes.
+    public let adminKeysFlag: String?
     /// The arguments that it gets behind an `endpoint`.
     let endpointArguments: [Argument]
     /// The arguments with which only the agent takes a worker out.
@@ -32,10 +34,12 @@ public struct RouterProgram: Sendable {
     init(_ name: String, _ reader: YAMLReader) {
         let fields = reader.fields([
             "is_module", "has_fixed_workers", "behind_endpoint", "without_breaker", "changes", "defaults", "warnings",
+            "admin_keys",
         ])
         self.name = name
         isModule = fields?["is_module"]?.boolean() ?? false
         hasFixedWorkers = fields?["has_fixed_workers"]?.boolean() ?? false
+        adminKeysFlag = fields?["admin_keys"]?.string()
         endpointArguments = Argument.list(fields?["behind_endpoint"]?.words ?? [])
         argumentsWithoutBreaker = Argument.list(fields?["without_breaker"]?.words ?? [])
         rules = DialectRule.list(fields?["changes"], of: name)
@@ -61,6 +65,9 @@ public struct RouterProgram: Sendable {
         guard let router else { return nil }
         self = router
     }
+
+    /// Whether this version of sglang-router is too old for ``adminKeysFlag``.
+    public static func lacksAdminKeys(_ version: Version) -> Bool { Version("0.3.1").map { version < $0 } ?? false }
 
     /// The command that starts the router if it is on the `PATH`.
     public var command: [String] { isModule ? ["python3", "-m", name] : [name] }

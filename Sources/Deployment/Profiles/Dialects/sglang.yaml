@@ -235,6 +235,8 @@ routers:
     # The breaker counts each 5xx against the worker, and in mixed mode each 4xx. So one client could open it for all.
     # Without it, the attempts of a request must last until the agent has removed a dead worker.
     without_breaker: --disable-circuit-breaker --retry-max-retries 8 --retry-initial-backoff-ms 200
+    # Without this flag, the key of the clients opens /workers and /flush_cache too.
+    admin_keys: --control-plane-api-keys
     changes:
       - {removed: --worker-urls, why: --prefill and --decode name the workers}
       - {removed: --model-id --no-tokenizer --chat-routing --stale-request-timeout-secs, why: only sgl-router needs it}

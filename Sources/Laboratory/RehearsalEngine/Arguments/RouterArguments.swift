@@ -37,6 +37,8 @@ struct RouterArguments: Hashable, Sendable {
     let startupTimeout: Duration
     let requestTimeout: Duration
     let apiKey: String?
+    /// The keys that open the routes for the management. Without one, `apiKey` does.
+    let adminKeys: [String]
     /// The number of attempts for a request, and the first backoff. Each backoff is half as long again as the last.
     let attempts: Int
     let backoff: Duration
@@ -61,6 +63,10 @@ struct RouterArguments: Hashable, Sendable {
         startupTimeout = .seconds(try flags.integer("--worker-startup-timeout-secs") ?? 1800)
         requestTimeout = .seconds(try flags.integer("--request-timeout-secs") ?? 1800)
         apiKey = try flags.text("--api-key")
+        adminKeys = (flags.uses("--control-plane-api-keys").last ?? []).compactMap { (entry: String) -> String? in
+            let fields: [Substring] = entry.split(separator: ":", maxSplits: 3)
+            return fields.count == 4 && fields[2] == "admin" ? String(fields[3]) : nil
+        }
         attempts = try flags.has("--disable-retries") ? 1 : flags.integer("--retry-max-retries") ?? 5
         backoff = .milliseconds(try flags.integer("--retry-initial-backoff-ms") ?? 50)
         shutdownGrace = .seconds(try flags.integer("--shutdown-grace-period-secs") ?? 180)

@@ -124,8 +124,11 @@ public final class RehearsalRouter {
     private func answer(_ request: HTTPRequest, _ responder: HTTPResponder) {
         let isGeneration = request.method == .post && Dialect(rawValue: request.path) != nil
         // As in sglang_router, the probes and the description of the model need no key.
-        if let key = arguments.apiKey, isGeneration || request.path.hasPrefix("/workers"),
-            request.headers["Authorization"] != "Bearer \(key)"
+        let isManagement: Bool = request.path.hasPrefix("/workers")
+        let keys: [String] =
+            isManagement && !arguments.adminKeys.isEmpty ? arguments.adminKeys : arguments.apiKey.map { [$0] } ?? []
+        if !keys.isEmpty, isGeneration || isManagement,
+            !keys.contains(where: { request.headers["Authorization"] == "Bearer \($0)" })
         {
             return responder.respond(.text("", status: .unauthorized))
         }
