@@ -49,7 +49,9 @@ model_path: /data/glm-5.1-w4a8
 
 # The file with the key that clients must send. `apply` copies it to every node. There a relative path starts at
 # /etc/glm-agent. A mixed profile gets a router, which demands the key.
-# api_key_file: api-key
+# A file without this setting is refused. To serve everybody who reaches the service, write the second line instead.
+api_key_file: api-key
+# api_key_file: none
 
 # With glm, every role and every fallback gets GLM's parsers. Clients then get tool calls in `tool_calls`, and the
 # thinking in `reasoning_content` instead of `content`. With profile, each profile has its own parsers, and most have

@@ -23,6 +23,8 @@ public struct NodeConfiguration: Sendable {
     public var recordsHealth = false
     /// The deployment of this node's own configuration file. It counts only until one is agreed.
     @Indirect public private(set) var deployment: Deployment
+    /// Whether that deployment has no key, and the file does not say so. It then begins no new cluster.
+    public var lacksKeyChoice: Bool = false
     /// The path of that file.
     public var file = "agent.yaml"
     /// What the file allows a deployment to use.

@@ -111,6 +111,7 @@ public final class Agent {
     ///   - endsWithInput: whether engines end when the standard input of this process ends.
     /// - Throws: ``AgentError`` if an address or the state directory cannot be used.
     public func start(launcher: [String], endsWithInput: Bool) throws(AgentError) {
+        if let keyError = configuration.keyError { log(.warning, "\(keyError)") }
         for warning in configuration.warnings { log(.warning, "\(warning)") }
         disk.start()
         firewall.start()
@@ -219,7 +220,8 @@ public final class Agent {
         case .testAddresses(let endpoints): engines.testAddresses(endpoints)
         case .takeAddress: shards.takeAddress()
         case .callRouter(let shard, let http, let call):
-            engines.send(call, to: shard, at: http, apiKey: shards.apiKey(of: shard), adminKey: shards.adminKey(of: shard))
+            engines.send(
+                call, to: shard, at: http, apiKey: shards.apiKey(of: shard), adminKey: shards.adminKey(of: shard))
         case .readLogsNow(let shard): shards.examine(shard)
         case .readLog(let recipient, let shard, let lastLines, let from):
             shards.logs.read(shard, lastLines: lastLines, from: from) { [driver] in
@@ -286,6 +288,7 @@ extension Agent: ControlSource {
     public var distrust: [String] { (peers.transport?.distrust ?? []).map(\.printable) }
     public var state: ReplicatedState { driver.machine.state }
     public var httpPort: UInt16? { configuration.httpListen?.port }
+    public var givesUpKey: Bool { configuration.givesUpKey }
     public var leaderKnowsPause: Bool { driver.machine.leaderKnowsPause }
     public var planNotes: [String] { driver.machine.planNotes }
     public var planExplanation: PlanExplanation? { driver.machine.planExplanation }
@@ -320,6 +323,7 @@ extension AgentConfiguration {
             deployment: deployment)
         node.allowance = allowance
         node.joins = joins
+        node.lacksKeyChoice = keyError != nil && !isRehearsal
         node.settings = settings
         node.fingerprint = FileFingerprint(text: text)
         node.apiKey = apiKey

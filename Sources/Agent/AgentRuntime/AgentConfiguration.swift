@@ -43,6 +43,10 @@ public struct AgentConfiguration: Sendable {
     public var httpListen: Endpoint?
     /// The deployment that seeds a new cluster. Once a deployment is agreed, only that one runs.
     public var deployment: Deployment
+    /// Whether the file says `api_key_file: none`.
+    public var givesUpKey: Bool
+    /// Why nobody may submit this deployment: it has no key, and the file does not say so.
+    public var keyError: Diagnostic?
     public var profile: Profile { deployment.profile }
     public var engine: EngineKind { deployment.engine }
     public var modelPath: String { deployment.modelPath }

@@ -42,8 +42,8 @@ struct ConfigurationReader: SettingsReader {
         let trusted = fields["firewall_trusted"]?.list(of: "addresses")?.compactMap(network) ?? []
         let listener = httpListener(fields["http_listen"])
         let agentPorts = [peerPort] + (listener.map { [$0.port] } ?? [])
-        let deployment = DeploymentReader(root: root, read: read).deployment(
-            fields, nodes: nodes, agentPorts: agentPorts)
+        let reader: DeploymentReader = DeploymentReader(root: root, read: read)
+        let deployment = reader.deployment(fields, nodes: nodes, agentPorts: agentPorts)
         let isRehearsal: Bool = Self.isRehearsal(nodes ?? [], deployment?.engine)
         let firewall = mode(fields["firewall"], or: isRehearsal ? HostTuningMode.off : .apply)
         let webhooks = fields["notify"].map(Webhook.list) ?? []
@@ -71,6 +71,7 @@ struct ConfigurationReader: SettingsReader {
             stateDirectory: fields["state_directory"].flatMap(path) ?? "/var/lib/glm-agent",
             controlSocket: fields["control_socket"].flatMap(path) ?? "/run/glm-agent/agent.sock",
             peerPort: peerPort, httpListen: listener, deployment: deployment,
+            givesUpKey: reader.givesUpKey, keyError: reader.keyError(of: deployment),
             ascendEnvironment: ascendEnvironment, pythonEnvironment: python, hostTuning: hostTuning,
             firewall: firewall, firewallTrusted: trusted, isRehearsal: isRehearsal,
             warmsWeights: warmsWeights,

@@ -15,6 +15,8 @@ public struct DeploymentFile: Sendable {
     /// Nil if the file has only a deployment.
     public let whole: AgentConfiguration?
     public let warnings: [Diagnostic]
+    /// See ``AgentConfiguration/keyError``.
+    public let keyError: Diagnostic?
 
     /// The fields of agent.yaml that are the deployment.
     public static let fields = DeploymentReader.fields
@@ -35,20 +37,21 @@ public struct DeploymentFile: Sendable {
         }
         let log = DiagnosticLog()
         let top = YAMLReader(document, log: log)
+        let own: DeploymentReader = DeploymentReader(root: top, read: readConfigurationFile)
         let ofNodes = ConfigurationReader.fields.filter {
             !(Self.fields + ["cluster"]).contains($0)
         }
         if ofNodes.allSatisfy({ document[$0] == nil }) {
             let fields = top.fields(ConfigurationReader.fields)
-            let reader = DeploymentReader(root: top, read: readConfigurationFile)
             (cluster, whole) = (fields?["cluster"]?.string(), nil)
-            deployment = try log.result(fields.flatMap { reader.deployment($0, nodes: nil) })
+            deployment = try log.result(fields.flatMap { own.deployment($0, nodes: nil) })
         } else {
             let reader = ConfigurationReader(root: top, needsSecret: false, read: readConfigurationFile)
             let read = try log.result(reader.configuration())
             (deployment, cluster, whole) = (read.deployment, read.cluster, read)
         }
         warnings = log.warnings
+        keyError = own.keyError(of: deployment)
     }
 }
 

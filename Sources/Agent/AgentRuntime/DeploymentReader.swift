@@ -79,9 +79,20 @@ struct DeploymentReader: SettingsReader {
 
     private func keyFile(_ reader: YAMLReader) -> String? {
         // The path is a part of the deployment, so it must not depend on the machine that reads the file.
-        parse(reader, "a path without braces") {
+        parse(reader, "a path without braces, or \(Deployment.noKeyFile)", unless: Deployment.noKeyFile) {
             $0.isEmpty || $0.contains("{") ? nil : $0.hasPrefix("/") ? $0 : "\(AgentConfiguration.directory)/\($0)"
         }
+    }
+
+    /// Whether the document says `api_key_file: none`.
+    var givesUpKey: Bool { root.node["api_key_file"]?.scalarText == Deployment.noKeyFile }
+
+    /// The error for a deployment that is submitted without a key, and without saying so. It is not reported here,
+    /// because the agents of a cluster that already runs must start with such a file.
+    func keyError(of deployment: Deployment) -> Diagnostic? {
+        guard !givesUpKey, let message: String = deployment.missingKey else { return nil }
+        let place: SourceLocation = (root.node["api_key_file"] ?? root.node).location
+        return Diagnostic(location: place, field: "api_key_file", message: message)
     }
 
     private func checkKey(_ file: String, of deployment: Deployment, _ reader: YAMLReader) {

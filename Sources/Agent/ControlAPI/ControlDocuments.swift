@@ -141,6 +141,8 @@ public struct OrderBody: Codable, Sendable {
     public var atOnce: Bool?
     public var noBorrow: Bool?
     public var noTrial: Bool?
+    /// Whether `deployment` may demand no key.
+    public var keyless: Bool?
     /// Whether the order may interrupt the service.
     public var interrupt: Bool?
     /// What the client changes by other means, for `/v1/record`.

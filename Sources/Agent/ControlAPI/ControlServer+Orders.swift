@@ -21,6 +21,7 @@ extension ControlServer {
                 .conflict, "the leader has version 2.0.0, which knows no pause; nothing is changed",
                 "run `glm-agent upgrade` for all nodes first")
         }
+        if let deployment = body.deployment, body.keyless != true { try requireKey(of: deployment) }
         let propose = { [self] in
             give(actions.map { .propose($0) }, group: body.group, node: body.node, exchange)
         }
@@ -41,6 +42,16 @@ extension ControlServer {
             rejection.preview = preview
             throw rejection
         }
+    }
+
+    /// The return to an earlier deployment may be a repair, so it needs no new choice.
+    private func requireKey(of deployment: Deployment) throws {
+        guard deployment.missingKey != nil, !source.givesUpKey,
+            !source.state.revisions.contains(where: { $0.deployment == deployment })
+        else { return }
+        throw Rejection(
+            .badRequest, "the service would demand no key; nothing is changed",
+            "set `api_key_file`. To serve everybody, write `api_key_file: none`, or \"keyless\": true in the API")
     }
 
     func orderMembers(_ exchange: Exchange) throws {

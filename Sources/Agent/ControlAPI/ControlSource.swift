@@ -27,6 +27,8 @@ public protocol ControlSource: AnyObject {
     var state: ReplicatedState { get }
     /// Why this node and other nodes do not accept each other, with the remedies.
     var distrust: [String] { get }
+    /// Whether the file of this node says `api_key_file: none`.
+    var givesUpKey: Bool { get }
     /// False while an agent of 2.0.0 leads.
     var leaderKnowsPause: Bool { get }
     /// The reasons why there is no plan or no new plan. Empty if there is no problem.

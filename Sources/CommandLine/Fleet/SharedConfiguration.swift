@@ -98,6 +98,7 @@ public struct ConfigurationText {
     /// The file that a field names, if agent.yaml is at `place`.
     public func path(_ field: String, beside place: String = defaultConfiguration) throws -> String? {
         guard let path = try value(field)?.scalarText else { return nil }
+        if field == "api_key_file", path == Deployment.noKeyFile { return nil }
         guard !path.hasPrefix("/"), let slash = place.lastIndex(of: "/") else { return path }
         return place[...slash] + path
     }

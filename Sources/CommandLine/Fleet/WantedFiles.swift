@@ -38,7 +38,7 @@ struct WantedFiles {
         var taken = [
             defaultConfiguration, ApplyRecord.path, ProgramFiles.program, ProgramFiles.unit,
         ]
-        for (field, _) in SharedConfiguration.fileFields where text.scalar(field) != nil {
+        for (field, _) in SharedConfiguration.fileFields where (try? text.path(field)) != nil {
             guard let path = text.namedPaths[field], !taken.contains(path) else {
                 throw file.error(field, "on \(place), this file needs a path of its own without `..`")
             }
@@ -81,6 +81,12 @@ struct WantedFiles {
     }
 
     private func checkKey() throws {
+        // Its agent would take `none` for the name of a file, and refuse every launch without that key.
+        if file.whole.givesUpKey,
+            let old = facts.installed.first(where: { $0.survey[.version].hasPrefix("glm-agent 2.") })
+        {
+            throw file.error("api_key_file", "\(old.name) does not know this value; run `glm-agent upgrade` first")
+        }
         guard let path = try shared.text.path("api_key_file", beside: file.path) else { return }
         guard let key = shared.apiKey else {
             throw file.error("api_key_file", "neither this machine nor two nodes have the key; \(APIKey.remedy(path))")

@@ -43,7 +43,8 @@ extension Deployment {
         let changed = settings.changes(from: standard.settings).reduce(file) {
             $0.setting($1.path, to: $1.new)
         }
-        return changed.setting(["api_key_file"], to: profile.routerKeyFile.map { YAMLNode(.string($0)) })
+        let keyFile: String? = profile.routerKeyFile ?? (missingKey == nil ? nil : Self.noKeyFile)
+        return changed.setting(["api_key_file"], to: keyFile.map { YAMLNode(.string($0)) })
             .setting(["fallback"], to: fallbacks.isEmpty ? nil : YAMLNode(.list(fallbacks), at: YAMLNode.nowhere))
     }
 

@@ -75,7 +75,10 @@ struct Controller: Sendable {
         seen.isIdle = idle.isIdle
         let decision = reconciler.reconcile(cluster.state, seen, at: cluster.stamp)
         instanceFacts = seen.instances
-        planWait = decision.planWait
+        // Engines without a plan belong to a cluster that has lost its disks. Its repair waits for no choice.
+        let awaitsKeyChoice: Bool =
+            cluster.state.deployment == nil && cluster.configuration.lacksKeyChoice && !seen.hasUnplannedEngines
+        planWait = awaitsKeyChoice ? .keyChoice(cluster.local) : decision.planWait
         decisionDue = decision.dueIn.map { cluster.now + $0 }
         gates.examine(for: decision, cluster, conditions: conditions, steps: &steps, using: &generator)
         conditions.update(cluster, decision, seen, observer, gates, steps: &steps)
@@ -97,7 +100,9 @@ struct Controller: Sendable {
         var next = cluster.state
         roster.recordMembers(cluster, in: &next)
         // The leader's file seeds the first deployment. After that, only an operator changes it.
-        next.seed(cluster.configuration.deployment, from: cluster.local, stamp)
+        if planWait != .keyChoice(cluster.local) {
+            next.seed(cluster.configuration.deployment, from: cluster.local, stamp)
+        }
         guard next == cluster.state else {
             if cluster.state.runningClock == nil { next.restartWaits(stamp) }
             steps.commit(next)

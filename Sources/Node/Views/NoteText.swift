@@ -35,6 +35,9 @@ extension PlanWait {
                 + "start the agent there. The cluster waits for it until \(until.secondText)"
         case .absentNodes(let nodes, let until):
             "waits for \(nodes.names), not here yet, until \(until.secondText)"
+        case .keyChoice(let node):
+            "the file of \(node) sets no key for the clients. Write `api_key_file: FILE` on all nodes, or "
+                + "`api_key_file: none` to serve everybody. Then restart the agents"
         case .invalid(let error):
             "the plan cannot be used: \(error.text). Check that `router.host` is an IP address"
         }

@@ -119,6 +119,7 @@ private func serve(_ bytes: [UInt8]) throws {
 
 /// A follower of the simulated cluster as the source of a control server.
 private final class SimulatedAgent: ControlSource {
+    let givesUpKey = true
     var cluster = ServingCluster.start
     private var index: Int { cluster.order[1] }
     private var machine: NodeMachine {

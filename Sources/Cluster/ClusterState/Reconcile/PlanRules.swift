@@ -14,6 +14,8 @@ public enum PlanWait: Codable, Hashable, Sendable {
     /// The deployment does not fit without these nodes.
     case absentNodes([NodeID], until: WallTime)
     case invalid(ValidationError)
+    /// No deployment is agreed, and the file of this leader has no key, and does not say so.
+    case keyChoice(NodeID)
 }
 
 /// What the scheduler says about the agreed plan. `Reconciler` asks before it runs the rules, because many rules act

@@ -27,6 +27,14 @@ func checkConfiguration(_ invocation: Invocation) throws -> ExitCode {
     let firewall: ConfigurationProblems = try configuration?.checkFirewall() ?? ConfigurationProblems()
     var errors = try problems.errors + problems.obstacles + firewall.errors + (configuration.map(refusedKey) ?? [])
     var warnings = problems.warnings + firewall.warnings
+    if let configuration, let keyError: Diagnostic = configuration.keyError {
+        // `upgrade` checks the installed file, and must not stop at a cluster that already serves without a key.
+        if path == defaultConfiguration, configuration.hasState {
+            warnings.append(keyError)
+        } else {
+            errors.append(keyError)
+        }
+    }
     if let configuration, errors.isEmpty {
         let missing = try missingSGLang(configuration.deployment, root: configuration.root)
         warnings += missing.map { configuration.diagnostic("engine", $0) }
@@ -57,7 +65,9 @@ private func checkOnlyFile(_ path: String, _ invocation: Invocation) throws -> E
                 throw ConfigurationError([whole.diagnostic("api_key_file", "\(error)")])
             }
         }
-        return try invocation.showCheck(of: path, facts, errors: [], warnings: file.warnings) {
+        return try invocation.showCheck(
+            of: path, facts, errors: file.keyError.map { [$0] } ?? [], warnings: file.warnings
+        ) {
             "profile \(facts.profile.shown). This machine is none of its nodes, so only the file was checked"
         }
     } catch let error as ConfigurationError {

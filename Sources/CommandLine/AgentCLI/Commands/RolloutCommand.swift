@@ -67,6 +67,7 @@ func applyFile(_ invocation: Invocation) throws -> ExitCode {
         try invocation.control.confirmed("/v1/deployment?wanted=true") as Deployment
     }
     invocation.console.warn(file.warnings)
+    if let keyError: Diagnostic = file.keyError { throw ConfigurationError([keyError]) }
     let isNamed = invocation.access.namedSocket != nil
     if let whole = file.whole, try !isNamed && !hasAgentWithoutUnit() {
         var change = try ClusterChange(file, whole, invocation)
@@ -121,8 +122,11 @@ extension Invocation {
         let stepsBack = (state?.stepsBack(to: deployment) ?? []).filter {
             if case .undoes = $0 { !isUndo } else { true }
         }
-        let body = OrderBody(deployment: deployment)
-        var question = OrderBody(deployment: deployment, dryRun: true)
+        var body = OrderBody(deployment: deployment)
+        // A file has said so, or the cluster has had this deployment before.
+        if deployment.missingKey != nil { body.keyless = true }
+        var question = body
+        question.dryRun = true
         // An old file can take back changes that its user does not know of.
         let difference = Result<DeploymentDifference, any Error> {
             try control.post("/v1/diff", question)

@@ -147,13 +147,12 @@ extension Invocation {
         return nil
     }
 
-    /// Only the operator gives up the key: by --keyless, by an answer, or by a --profile whose own router has none.
+    /// Only the operator gives up the key: by --keyless, or by an answer.
     private func choosesKey(_ advice: ProfileAdvice, for profile: Profile) throws -> Bool {
         if arguments.has(.keyless) { return false }
         guard let obstacle = advice.obstacleToKey(with: profile) else { return true }
         let keyless = "Or use --keyless, in a closed network or behind a proxy that demands a key."
         console.warn([([obstacle.reason] + obstacle.ways + [keyless]).joined(separator: "\n  ")])
-        if arguments.has(.publishedProfile), profile.routerWithoutKey != nil { return false }
         guard try ask("Type yes to serve without a key:") == "yes" else {
             throw CommandFailure("nothing was written", whatToDo: "Take one of these ways, and run `init` again.")
         }
@@ -217,7 +216,8 @@ private struct NewFile {
                 fallback.map { "fallback: [\($0.name)]" }, commonModelName, "model_path: \(model)",
                 engine.map { "engine: \($0)" }, pythonEnvironment.map { "python_environment: \($0.json.compact)" },
                 "endpoint: \(endpoint)",
-                demandsKey ? "api_key_file: api-key" : "# \(Self.keylessWarning)",
+                demandsKey ? nil : "# \(Self.keylessWarning)",
+                "api_key_file: \(demandsKey ? "api-key" : Deployment.noKeyFile)",
                 "# Clients get tool calls in `tool_calls`, and the thinking in `reasoning_content`, not in `content`.",
                 "parsers: glm", "host_tuning: apply", "firewall: \(firewall)",
             ]
@@ -236,7 +236,7 @@ extension OptionSpec {
         "endpoint", value: "ADDRESS", "a free address for the clients (default: balancer)")
     static let secondGroups = OptionSpec(
         "second-groups", value: "yes|no", "run two groups of each role, so that one serves while the other loads")
-    fileprivate static let keyless = OptionSpec("keyless", "demand no key from the clients")
+    fileprivate static let keyless = OptionSpec("keyless", "demand no key from the clients (`api_key_file: none`)")
     fileprivate static let firewall = OptionSpec(
         "firewall", value: "yes|no", "close the ports of the engines to other hosts (default: yes)")
 }

@@ -60,6 +60,7 @@ final class ControlBench {
 }
 
 final class RememberingAgent: ControlSource {
+    var givesUpKey = true
     var state = ReplicatedState()
     let distrust: [String] = []
     var leaderKnowsPause = true
