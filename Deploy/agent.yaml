@@ -55,8 +55,8 @@ api_key_file: api-key
 
 # With glm, every role and every fallback gets GLM's parsers. Clients then get tool calls in `tool_calls`, and the
 # thinking in `reasoning_content` instead of `content`. With profile, each profile has its own parsers, and most have
-# none.
-# parsers: profile
+# none. The default is glm for a published profile, and profile for your own.
+# parsers: glm
 
 # The profiles to run when a role has no group that fits on the usable nodes and starts. The first one that fits is
 # used. Each gets the address and the key of the profile above, and the overrides that fit it. An entry may be a whole

@@ -50,7 +50,8 @@ struct ConfigurationReader: SettingsReader {
         let allowed = allowed(fields["allow"])
         let former = (fields["also_allow"]?.list(of: "deployments") ?? []).compactMap { entry in
             entry.fields(DeploymentReader.fields).flatMap {
-                DeploymentReader(root: root, read: read).deployment($0, nodes: nil)
+                // An entry must stay exactly the deployment that it was when it was stored.
+                DeploymentReader(root: root, read: read, addsParsersByDefault: false).deployment($0, nodes: nil)
             }
         }
         let secretPath = fields["secret_file"].flatMap(path) ?? ""

@@ -12,6 +12,9 @@ struct DeploymentReader: SettingsReader {
     let root: YAMLReader
     let read: (String) throws(FileReadError) -> ConfigurationFile
 
+    /// Whether a published profile gets GLM's parsers without the setting `parsers`.
+    var addsParsersByDefault: Bool = true
+
     static let fields =
         [
             "engine", "profile", "profile_file", "model_path", "groups", "overrides", "endpoint",
@@ -26,7 +29,9 @@ struct DeploymentReader: SettingsReader {
         let endpoint = fields["endpoint"].flatMap { self.endpoint($0, nodes ?? [], agentPorts) }
         let keyFile = fields["api_key_file"].flatMap(self.keyFile)
         let overrides = fields["overrides"].map { ProfileOverrides($0) } ?? ProfileOverrides.none
-        let hasParsers = fields["parsers"]?.choice(of: ["glm", "profile"]) == "glm"
+        let hasParsers: Bool =
+            fields["parsers"].map { $0.choice(of: ["glm", "profile"]) == "glm" }
+            ?? (addsParsersByDefault && fields["profile"]?.node.scalarText != nil)
         let parsed = { (base: Profile?) in hasParsers ? base.flatMap(withParsers) : base }
         let profile = parsed(base(fields)).flatMap { base -> Profile? in
             let base = base.behind(endpoint, keyFile: keyFile, nodes: nodes?.count)

@@ -21,13 +21,15 @@ public struct SettingChange: Codable, Hashable, Sendable {
 
 extension Deployment {
     /// The settings of a file with exactly this deployment. Default values are left out. A published profile appears as
-    /// its name with overrides. Any other profile appears in full.
+    /// its name with `parsers` and overrides. Any other profile appears in full.
     public var file: YAMLNode {
-        let published = (try? ProfileCatalog.profile(named: profile.name)).map(withEntry)
-        if let published, let overrides = profile.overrides(of: published.scaled(to: counts)),
-            let fallbacks = writtenFallbacks(with: overrides)
-        {
+        for hasParsers: Bool in profile.hasGLMParsers ? [true, false] : [false] {
+            guard let published = Self.published(profile.name, hasParsers: hasParsers).map(withEntry),
+                let overrides = profile.overrides(of: published.scaled(to: counts)),
+                let fallbacks = writtenFallbacks(with: overrides, hasParsers: hasParsers)
+            else { continue }
             return file(YAMLNode(.string(profile.name)), published, overrides, fallbacks)
+                .setting(["parsers"], to: YAMLNode(.string(hasParsers ? "glm" : "profile")))
         }
         let none = YAMLNode([:])
         return file(profile.node, withEntry(profile), none, writtenFallbacks(with: none) ?? fallbacks.map(\.node))
@@ -48,12 +50,17 @@ extension Deployment {
             .setting(["fallback"], to: fallbacks.isEmpty ? nil : YAMLNode(.list(fallbacks), at: YAMLNode.nowhere))
     }
 
+    private static func published(_ name: String, hasParsers: Bool) -> Profile? {
+        let base: Profile? = try? ProfileCatalog.profile(named: name)
+        return hasParsers ? try? base?.withParsers() : base
+    }
+
     private func withEntry(_ base: Profile) -> Profile {
         base.behind(endpoint, keyFile: profile.routerKeyFile)
     }
 
     /// The entries of `fallback` in a file with these overrides. Nil if the overrides would change a fallback.
-    private func writtenFallbacks(with tree: YAMLNode) -> [YAMLNode]? {
+    private func writtenFallbacks(with tree: YAMLNode, hasParsers: Bool = false) -> [YAMLNode]? {
         guard let overrides = ProfileOverrides(YAMLReader(tree, log: DiagnosticLog())) else {
             return nil
         }
@@ -61,10 +68,10 @@ extension Deployment {
             let gives = { (base: Profile?) in
                 (try? base?.asFallback(of: profile, overrides)) == fallback
             }
-            if gives(try? ProfileCatalog.profile(named: fallback.name)) {
+            if gives(Self.published(fallback.name, hasParsers: hasParsers)) {
                 return YAMLNode(.string(fallback.name))
             }
-            return gives(fallback) ? fallback.node : nil
+            return gives(hasParsers ? try? fallback.withParsers() : fallback) ? fallback.node : nil
         }
         return written.count == fallbacks.count ? written : nil
     }

@@ -16,6 +16,8 @@ extension Profile {
         return Self.glmParsers.map { flag, _ in arguments.value([flag]) }
     }
 
+    public var hasGLMParsers: Bool { parsers == Self.glmParsers.map(\.1) }
+
     /// This profile with GLM's parsers in every role.
     public func withParsers() throws(ConfigurationError) -> Profile {
         let tree = Self.glmParsers.reduce(YAMLNode(.map([]), at: YAMLNode.nowhere)) {
