@@ -31,9 +31,14 @@ private func writeNewFile(_ invocation: Invocation) throws -> ExitCode {
     try Files.replace(path, with: Array(text.lines.text.utf8), permissions: 0o644)
     let layout = file.second.map { ", with `\($0.setting)`" } ?? ""
     console.out("wrote \(path): \(configuration.profile.name) on \(counted(nodes.count, "node"))\(layout)")
+    let directory: String = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
+    // An agent that runs with this file writes the key of its node beside it.
+    if let ignored: String = try ignoreInGit(["/api-key", "/secret", "/*.key"], in: directory) {
+        console.out("wrote \(ignored): git takes no key and no secret")
+    }
     if let key = try text.path("api_key_file", beside: path), !Files.exists(key) {
         try Files.replace(key, with: NodeFile.randomKey().bytes, permissions: 0o600)
-        console.out("wrote \(key): the key for clients. Keep it out of git")
+        console.out("wrote \(key): the key for clients")
     }
     if !file.demandsKey { console.out(NewFile.keylessWarning) }
     console.warn([configuration.profile.callsLostToRouter].compactMap { $0 })
