@@ -21,6 +21,9 @@ public struct RenderedPlan: Encodable, Sendable {
         public let text: String
     }
 
+    /// A script prefers the key in this file of its own directory.
+    public static let keyName: String = "api-key"
+
     /// Warnings for the operator, one sentence each.
     public let warnings: [String]
 
@@ -38,10 +41,12 @@ public struct RenderedPlan: Encodable, Sendable {
     ///   - modelPath: the directory of the weights.
     ///   - plan: the plan to render.
     ///   - sglang: the installed version. If it is nil, the profile is used without translation.
+    ///   - pythonEnvironment: the environment whose programs come first in the `PATH`.
     ///   - interface: the network interface of a node's address.
     /// - Throws: the settings of the profile that this version does not support.
     public init(
-        profile: Profile, modelPath: String, plan: Plan, sglang: Version? = nil, interface: (NodeID) -> String
+        profile: Profile, modelPath: String, plan: Plan, sglang: Version? = nil, pythonEnvironment: String? = nil,
+        interface: (NodeID) -> String
     ) throws(DialectRefusal) {
         var profile = profile
         if let sglang { profile = try profile.withRouter(of: sglang).withBenchmark(of: sglang) }
@@ -73,7 +78,8 @@ public struct RenderedPlan: Encodable, Sendable {
         self.router = router.map { Command(argv: $0.argv) }
         self.benchmark = benchmark.map(Command.init)
         func script(_ node: NodeID, _ specs: [LaunchSpec]) -> NodeScript {
-            let script = ShellScript(profile: profile.name, node: node, specs: specs)
+            let script = ShellScript(
+                profile: profile.name, node: node, specs: specs, pythonEnvironment: pythonEnvironment)
             return NodeScript(node: node, text: script.text)
         }
         scripts = specs.grouped(by: \.node).map(script)

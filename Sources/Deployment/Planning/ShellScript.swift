@@ -10,9 +10,10 @@ struct ShellScript {
     let node: NodeID
     /// The shards of the node: engines, then the router.
     let specs: [LaunchSpec]
+    var pythonEnvironment: String?
 
     var text: String {
-        (header + tuning + specs.flatMap(part) + start).joined(separator: "\n") + "\n"
+        (header + python + readKey + tuning + specs.flatMap(part) + start).joined(separator: "\n") + "\n"
     }
 
     private var header: [String] {
@@ -27,6 +28,31 @@ struct ShellScript {
             "# GLM_AGENT_HOST_TUNING=skip does not change kernel settings and the CPU governor.",
             "# GLM_AGENT_ROOT=DIRECTORY reads the sourced files below another root directory.",
             "set -eu",
+            "",
+        ]
+    }
+
+    private var python: [String] {
+        pythonEnvironment.map { ["export PATH=\(shellQuoted("\($0)/bin")):\"$PATH\"", ""] } ?? []
+    }
+
+    /// The file that stands for the key in a command.
+    private func keyFile(in argv: [String], at index: Int) -> String? {
+        let isKeyFile = index > 0 && argv[index - 1] == "--api-key" && argv[index].hasPrefix(Profile.keyFileSign + "/")
+        return isKeyFile ? String(argv[index].dropFirst()) : nil
+    }
+
+    /// A router with an empty key would refuse every client, so the script ends before it starts anything.
+    private var readKey: [String] {
+        let files: [String] = specs.flatMap { spec in spec.argv.indices.compactMap { keyFile(in: spec.argv, at: $0) } }
+        guard let file: String = files.first else { return [] }
+        let beside: String = "\"$(dirname \"$0\")/\(RenderedPlan.keyName)\""
+        let advice: String = "there is no key for clients: copy \(RenderedPlan.keyName) beside this script"
+        return [
+            "key_file=\(shellQuoted(file))",
+            "if [ -f \"$0\" ] && [ -e \(beside) ]; then key_file=\(beside); fi",
+            "api_key=$(tr -d ' \\t\\r\\n' <\"$key_file\") && [ -n \"$api_key\" ] ||",
+            "    { echo \(shellQuoted(advice)) >&2; exit 66; }",
             "",
         ]
     }
@@ -89,10 +115,7 @@ struct ShellScript {
         var text = ""
         for (index, word) in argv.enumerated() {
             if index > 0 { text += word.hasPrefix("--") ? " \\\n        " : " " }
-            let isKeyFile = index > 0 && argv[index - 1] == "--api-key" && word.hasPrefix(Profile.keyFileSign + "/")
-            text +=
-                isKeyFile
-                ? "\"$(cat \(shellQuoted(String(word.dropFirst()))))\"" : shellQuoted(word)
+            text += keyFile(in: argv, at: index) == nil ? shellQuoted(word) : "\"$api_key\""
         }
         return text
     }

@@ -228,9 +228,12 @@ extension CommandSpec {
             Without --json, the output is one bash script for each node, and every difference from the
             publication with its reason. The scripts need no agent. The script of the router's node also
             starts the router. `bash NODE.sh router` and router.sh start only the router.
+
+            --output writes the key of `api_key_file` beside the scripts. It replaces only files that it has written
+            itself, and that nobody has edited.
             """,
         options: [
-            .profileFile, .nodes, .interface, .model, .sglang, .node, .output, .json,
+            .profileFile, .nodes, .interface, .model, .sglang, .node, .output, .overwrite, .json,
         ],
         positionals: [
             PositionalSpec("PROFILE", optional: true, completion: .profile, "a published name, or a file for `apply`")

@@ -5,7 +5,6 @@ import AgentRuntime
 import Base
 import EventLoop
 import Fleet
-import Glibc
 import Planning
 import Profiles
 import Shell
@@ -52,13 +51,14 @@ func renderProfile(_ invocation: Invocation) throws -> ExitCode {
     do {
         plan = try profile.planOrFail(on: nodes)
         rendered = try RenderedPlan(
-            profile: profile, modelPath: model, plan: plan, sglang: sglang, interface: { _ in interface })
+            profile: profile, modelPath: model, plan: plan, sglang: sglang,
+            pythonEnvironment: file?.whole?.pythonEnvironment, interface: { _ in interface })
     } catch {
         throw invocation.misuse("\(error)")
     }
     invocation.console.warn(plan.spares.map { "\($0) is not used: every rank of \(profile.name) has a node" })
     for warning in rendered.warnings { invocation.console.complain(warning) }
-    return try show(rendered, spares: plan.spares, invocation)
+    return try show(rendered, of: file, spares: plan.spares, invocation)
 }
 
 /// Names all missing options at once.
@@ -106,7 +106,9 @@ private func nodeList(_ text: String, _ invocation: Invocation) throws -> [Candi
 
 // MARK: - The scripts
 
-private func show(_ rendered: RenderedPlan, spares: [NodeID], _ invocation: Invocation) throws -> ExitCode {
+private func show(
+    _ rendered: RenderedPlan, of file: DeploymentFile?, spares: [NodeID], _ invocation: Invocation
+) throws -> ExitCode {
     let arguments = invocation.arguments
     let chosen = [OptionSpec.json, .node, .output].filter(arguments.has)
     if chosen.count > 1 {
@@ -115,7 +117,7 @@ private func show(_ rendered: RenderedPlan, spares: [NodeID], _ invocation: Invo
     }
     if let name = arguments[.node] { return try showScript(of: name, rendered, spares, invocation) }
     if let directory = arguments[.output] {
-        return try writeScripts(rendered, into: directory, invocation)
+        return try writeScripts(rendered, of: file, into: directory, invocation)
     }
     return invocation.show(rendered) { _ in
         rendered.scripts.map { script in
@@ -141,32 +143,63 @@ private func showScript(
 }
 
 private func writeScripts(
-    _ rendered: RenderedPlan, into directory: String, _ invocation: Invocation
+    _ rendered: RenderedPlan, of source: DeploymentFile?, into directory: String, _ invocation: Invocation
 ) throws -> ExitCode {
-    var files = rendered.scripts.map { (name: "\($0.node).sh", script: $0, what: "\($0.node)") }
+    func file(_ name: String, _ script: RenderedPlan.NodeScript, _ purpose: String) -> ScriptDirectory.File {
+        .init(name: name, text: script.text, isSecret: withoutSecrets(script.text) != script.text, purpose: purpose)
+    }
+    var files = rendered.scripts.map { file("\($0.node).sh", $0, "\($0.node)") }
     if let router = rendered.routerScript {
         if files.contains(where: { $0.name == "router.sh" }) {
             throw invocation.misuse("the script of the node named router would overwrite router.sh")
         }
-        files.append(("router.sh", router, "the router alone, on \(router.node)"))
+        files.append(file("router.sh", router, "the router alone, on \(router.node)"))
     }
-    do throws(UVError) {
-        try Files.makeDirectories(directory, permissions: 0o755)
-        for file in files {
-            let path = "\(directory)/\(file.name)"
-            let text = file.script.text
-            let mode: UInt32 = withoutSecrets(text) == text ? 0o755 : 0o700
-            try Files.replace(path, with: Array(text.utf8), permissions: mode)
-            // Other operators of the node must be able to run a script without secrets, whatever the umask is.
-            chmod(path, mode)
-            invocation.console.out("wrote \(path): \(file.what)")
-        }
-    } catch {
+    files += try source.flatMap(keyFile).map { [$0] } ?? []
+    do {
+        try ScriptDirectory(path: directory).write(
+            files, overwrites: invocation.arguments.has(.overwrite), invocation.console)
+    } catch let error as UVError {
         throw CommandFailure(
             "\(error.subject) cannot be written: \(error.message)\n"
                 + "  --output takes a directory that you may write to.")
     }
+    if let source { invocation.console.show(farewell(rendered, of: source).text) }
     return .success
+}
+
+/// A copy of the key, because `uninstall` removes it from the nodes.
+private func keyFile(of source: DeploymentFile) throws -> ScriptDirectory.File? {
+    guard let onNodes: String = source.deployment.profile.routerKeyFile else { return nil }
+    let text: ConfigurationText = ConfigurationText(source.text, origin: source.path)
+    let path: String = try text.path("api_key_file", beside: source.path) ?? onNodes
+    do {
+        let bytes: [UInt8] = try Files.read(path)
+        _ = try APIKey.read(bytes, from: path)
+        return .init(
+            name: RenderedPlan.keyName, text: String(decoding: bytes, as: UTF8.self), isSecret: true,
+            purpose: "the key for clients. Copy it to the nodes beside the scripts")
+    } catch {
+        throw CommandFailure(
+            "nothing was written, because the scripts need the key for clients: \(error)",
+            whatToDo: "Copy \(onNodes) from a node to \(path), before `uninstall` removes it there.")
+    }
+}
+
+/// What ends with the agents.
+private func farewell(_ rendered: RenderedPlan, of source: DeploymentFile) -> [String] {
+    let ports: [String] = ["note: the scripts have no firewall, so keep the nodes in a closed network"]
+    guard let address: Endpoint = source.deployment.endpoint?.address, let node = rendered.routerScript?.node
+    else { return ports }
+    return ports + [
+        "note: the address \(address.host) ends with the agents. Send the clients to port \(address.port) of \(node), "
+            + "or run there after `uninstall`: ip address add \(address.host)/32 dev INTERFACE"
+    ]
+}
+
+extension OptionSpec {
+    static let overwrite: OptionSpec = OptionSpec(
+        "overwrite", "with --output, also replace files that `render` has not written")
 }
 
 private func deviationText(_ deviations: [Deviation]) -> String {
