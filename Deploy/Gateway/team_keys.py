@@ -1,8 +1,9 @@
 """Gives each team a key of its own, without a database. Each line of the file `team-keys` beside this one has a team
-and its key. The file is read for each request, so a change needs no restart."""
+and its key, and `#` begins a comment. The file is read for each request, so a change needs no restart."""
 
 import hmac
 import pathlib
+import re
 
 from fastapi import HTTPException
 from litellm.proxy._types import UserAPIKeyAuth
@@ -13,8 +14,8 @@ PATHS = ("/v1/chat/completions", "/v1/completions", "/v1/responses", "/v1/messag
 
 
 async def check(request, api_key):
-    for line in pathlib.Path(__file__).with_name("team-keys").read_text().splitlines():
-        team, _, key = line.strip().partition(" ")
+    for line in pathlib.Path(__file__).with_name("team-keys").read_text(encoding="utf-8-sig").splitlines():
+        team, _, key = re.sub(r"(^|\s)#.*", "", line).strip().partition(" ")
         if key and hmac.compare_digest(key.strip().encode(), (api_key or "").encode()):
             if request.url.path not in PATHS:
                 raise HTTPException(403, "a team may call only the model")
