@@ -306,6 +306,8 @@ extension RemoteNode {
         let named = text.namedPaths.values.sorted().filter {
             $0.hasPrefix(AgentConfiguration.directory + "/")
         }
-        return [defaultConfiguration, ApplyRecord.path] + named + keys
+        // An earlier file may have named the key that `init` writes.
+        let formerKey: String = "\(AgentConfiguration.directory)/api-key"
+        return ([defaultConfiguration, ApplyRecord.path] + named + [formerKey] + keys).uniqued
     }
 }
