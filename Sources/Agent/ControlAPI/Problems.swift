@@ -62,7 +62,7 @@ public struct ProblemsAnswer: Codable, Sendable {
             if status.service.partlyFailing?.contains(group.name) == true { problem.severity = .error }
             if group.tests == .failing {
                 problem.sentences += [
-                    "No test has ever been answered, so the tests restart nothing.",
+                    "No test has ever passed, so the tests restart nothing.",
                     """
                     What to do: run `glm-agent doctor`, and check the network between the groups. \
                     `glm-agent logs \(group.name)/0` shows the log.
