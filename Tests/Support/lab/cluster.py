@@ -102,7 +102,11 @@ class Cluster(contextlib.ExitStack):
             "cluster": "lab", "nodes": [{"name": node.name, "address": node.address} for node in self.nodes],
             "secret_file": str(write(self.directory / "secret", os.urandom(32).hex(), 0o600)),
             "state_directory": "state", "control_socket": "agent.sock", "engine": "rehearsal",
-            "model_path": "/nonexistent/weights", "host_tuning": "off"} | settings
+            "model_path": "/nonexistent/weights", "host_tuning": "off", "api_key_file": "none"}
+        if isinstance(network, Network):
+            # The firewall is on, and the tests ask the engines too.
+            self.settings["firewall_trusted"] = [network.switch_address]
+        self.settings |= settings
 
     def _wait_for_shims(self):
         pattern = f" shim {re.escape(str(self.directory))}/"

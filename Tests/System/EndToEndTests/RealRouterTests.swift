@@ -12,20 +12,19 @@ extension EndToEnd {
         @Test
         func `the real router drops a failed prefill group and gets it back after its restart`() throws {
             try run(.fourPrefills, apiKey: "key-of-the-router") { cluster, known in
-                let workers = { try self.workers($0, of: cluster) }
                 let before = try cluster.waitUntilReady()
                 let url = try #require(before.group("prefill-1")?.url)
-                #expect(try workers(before).contains(url))
+                #expect(try workers(before, of: cluster).contains(url))
                 try cluster.kill(before.group("prefill-1")?.pids[0])
                 try cluster.wait(for: "the router to be told that it is gone") {
-                    try !workers(before).contains(url)
+                    try !workers(before, of: cluster).contains(url)
                 }
                 let after = try cluster.wait(for: "prefill-1 to be back") {
                     $0.isReady && $0.group("prefill-1")?.generation == 2
                 }
                 #expect(after.router?.pids == before.router?.pids, "the router is left alone")
                 try cluster.wait(for: "the router to be told that it is back") {
-                    try workers(after).contains(url)
+                    try workers(after, of: cluster).contains(url)
                 }
                 try cluster.checkAnswers(after, known, times: 8)
             }
@@ -64,11 +63,12 @@ extension EndToEnd {
         @Test func `a real router that was killed restarts with all its workers`() throws {
             try run(.onePrefill) { cluster, known in
                 let before = try cluster.waitUntilReady()
+                let listed = try workers(before, of: cluster)
                 try cluster.kill(before.router?.pids[0])
                 let after = try cluster.wait(for: "the router to be back") {
                     $0.isReady && $0.router?.generation == 2
                 }
-                #expect(try workers(after).sorted() == workers(before).sorted())
+                #expect(try workers(after, of: cluster).sorted() == listed.sorted())
                 #expect(after.group("prefill-0")?.pids == before.group("prefill-0")?.pids)
                 try cluster.checkAnswers(after, known)
             }
@@ -87,7 +87,7 @@ extension EndToEnd {
                 #expect(now != lost && after.router?.pids != before.router?.pids)
                 let engines = ["prefill-0", "decode-0"].compactMap { after.group($0)?.url }
                 #expect(engines.count == 2)
-                #expect(try workers(after).sorted() == engines.sorted())
+                #expect(try workers(after, of: cluster).sorted() == engines.sorted())
                 let known = try KnownAnswers(cluster, on: now)
                 try cluster.wait(for: "the router to follow") {
                     known.all.contains(cluster.complete(after))
@@ -111,7 +111,7 @@ extension EndToEnd {
                         $0.isReady && $0.groups.count == groups && $0.json.elements("routers").count == 2
                     }
                     try cluster.wait(for: "the router to know them") {
-                        try Set(workers(status)) == Set(status.groups.map(\.url))
+                        try Set(workers(status, of: cluster)) == Set(status.groups.map(\.url))
                     }
                     try cluster.checkAnswers(status, KnownAnswers(cluster, on: node), times: 4)
                     return status
@@ -182,11 +182,15 @@ extension EndToEnd {
             }
         }
 
-        /// The URLs of the router's workers.
-        private func workers(_ status: Status, of cluster: TestCluster? = nil) throws -> [String] {
+        /// The URLs of the router's workers. Only the record of its launch has the key for that list.
+        private func workers(_ status: Status, of cluster: TestCluster) throws -> [String] {
             let url = status.router?.url ?? ""
             var request = HTTPClientRequest(.get, "\(url)/workers", timeout: timeout)
-            cluster?.authorize(&request)
+            let node = try cluster.node(status.router?.ranks.first?.node)
+            let record = try Files.text(
+                "\(node.directory)/shards/router.g\(status.router?.generation ?? 0).r0/launch.json")
+            let key = record.split(separator: ":admin:").last?.prefix { $0.isHexDigit } ?? ""
+            request.headers.append("Authorization", "Bearer \(key)")
             let response = try HTTPClient.sendAndWait(request)
             return try JSONValue(parsing: response.body).elements("workers").map { $0.text("url") }
         }

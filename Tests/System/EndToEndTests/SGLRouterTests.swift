@@ -58,9 +58,10 @@ extension EndToEnd {
                 try cluster.wait(for: "an answer") { moved.all.contains(cluster.complete(third)) }
 
                 // It cannot demand a key, so the router without a key stays.
-                let line = "\napi_key_file: \(ClusterSettings.modelPath)/key\n"
+                let line = "api_key_file: \(ClusterSettings.modelPath)/key"
+                let text = try Files.text(node.configuration).replacing("api_key_file: none", with: line)
                 let file = "\(node.directory)/new.yaml"
-                try Files.replace(file, with: Files.read(node.configuration) + line.utf8)
+                try Files.replace(file, with: Array(text.utf8))
                 _ = try cluster.ask(node, ["apply", file, "--yes", "--no-wait"])
                 let held = try cluster.wait(for: "the refusal", on: node) {
                     $0.json.compact.contains("it cannot demand a key")

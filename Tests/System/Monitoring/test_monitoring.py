@@ -247,9 +247,9 @@ class Prometheus(ClusterTest):
     def test_nonsense_from_the_first_start_raises_an_alert(self):
         self.cluster.settings["overrides"] = {"roles": {"decode": {"environment": {"GLM_REHEARSAL_FAULT": "nonsense"}}}}
         self.cluster.start()
-        wait_for("the verdict", lambda: "known answer" in (self.status().get("unverified") or ""))
+        wait_for("the verdict", lambda: "random_weights" in str(self.status().get("reasons")))
         self.start_prometheus()
-        wait_for("the alert", lambda: self.query('ALERTS{alertname="GlmUnverified"}'))
+        wait_for("the alert", lambda: self.query('ALERTS{alertname="GlmNotServing"}'))
 
     def test_a_first_start_that_is_given_up_raises_an_alert(self):
         self.fired = set()

@@ -93,15 +93,15 @@ class FirstStartTests(unittest.TestCase):
             self.assertIn("fits the installed SGLang", done.stderr)
             self.assertIn("needs SGLang 0.5.22", done.stdout)
 
-    def test_nonsense_is_unverified(self):
+    def test_nonsense_is_not_served(self):
         overrides = {"environment": {}, "roles": {"decode": {"environment": {"GLM_REHEARSAL_FAULT": "nonsense"}}}}
         with Service(Rehearsal(), "three nodes", overrides=overrides) as service:
             service.start()
             Steps(service).perform("await-loads 2")
-            errors, goals = self.observe(service, lambda status: " " in (status.get("unverified") or ""))
+            errors, goals = self.observe(service, lambda status: "random_weights" in str(status.get("reasons")))
             self.judge(goals | {
-                "clients get the nonsense": errors and errors[-1].startswith("wrong text"),
-                "the first line of `status` says unverified": "unverified" in self.status.stdout.partition("\n")[0]})
+                "clients get errors": errors[-1].startswith("status 503") and "wrong text" not in str(errors),
+                "the first line of `status` tells it": "wrong text" in self.status.stdout.partition("\n")[0]})
 
 
 if __name__ == "__main__":

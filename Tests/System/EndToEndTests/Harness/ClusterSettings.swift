@@ -104,6 +104,7 @@ extension ClusterSettings {
             engine: \(engine)
             \(profile)
             model_path: \(weights)
+            api_key_file: none
             host_tuning: "\(hostTuning)"
             preflight: "\(preflight)"
             launch_gate: \(launchGate == "off" ? "\"off\"" : launchGate)

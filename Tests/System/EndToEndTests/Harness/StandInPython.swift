@@ -101,6 +101,8 @@ struct StandInPython {
         #!/bin/sh
         # Stands in for python3 with sglang and sglang-router.
         here=\(directory)
+        # The agent uses this form to hide the admin key. The rehearsal router starts without it.
+        if [ "$1 $3" = "-c sglang_router.launch_router" ]; then shift 2 && set -- -m "$@"; fi
         case "$1 $2" in
         "-c "*sglang_router*) if [ -e "$here/sglang_router" ]; then exec echo sglang_router.launch_router; fi
             PATH=$here exec /usr/bin/python3 "$@" ;;

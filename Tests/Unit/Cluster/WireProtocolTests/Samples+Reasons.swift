@@ -304,7 +304,8 @@ private let groupReasons: [(GroupReason, String)] = [
                 since: epoch), isEjected: true),
         """
         it gets no requests until it passes its tests: \
-        test requests through decode-0 (DP rank 3) get the wrong text \"!!\" in place of \"red dog tree\"
+        test requests through decode-0 (DP rank 3) get the wrong text \"!!\" in place of \"red dog tree\"; \
+        a model with random weights needs `random_weights: true`
         """
     ),
     (

@@ -200,6 +200,7 @@ extension Sample {
             changed { $0.record(AppliedFile(FileFingerprint(settings: [], keyFile: nil)), Stamp(time)) }
         ),
         ("a holder of the address", changed { $0.addressHolder = node }),
+        ("the addresses of a node", changed { $0.addresses = [NodeAddresses(node: node, addresses: ["10.1.0.2"])] }),
         ("a failed return", changed { $0.fallback.failedReturns = 1 }),
     ]
 
