@@ -802,6 +802,7 @@ components:
         at_once: {type: boolean,
                   description: "End the groups now, without a successor and without finishing their requests."}
         no_borrow: {type: boolean, description: "Never stop a group of another role to get nodes for a successor."}
+        keyless: {type: boolean, description: "Accept a new deployment that demands no key from clients."}
         no_trial: {type: boolean, description: "Keep a change, also if it fails or is much slower."}
     MembersOrder:
       type: object
