@@ -107,10 +107,26 @@ public struct FailureDiagnosis: Codable, Hashable, Sendable {
     /// What the table says. It quotes no text of the engine.
     private var inTable: FailureKind { selected ?? .named(kind, saying: line, in: context) }
 
-    /// The same conclusion without the lines of the logs. The frames stay, because they only name code.
+    /// The same conclusion without the lines of the logs. The frames stay as far as they name known code.
     public var withoutEngineText: FailureDiagnosis {
+        replacingLines(
+            with: { _ in hiddenEngineText },
+            in: LogContext(phase: context.phase, frames: context.frames.map(Redaction.line), host: context.host))
+    }
+
+    /// The same conclusion with only the known phrases of its lines.
+    public var redacted: FailureDiagnosis {
+        replacingLines(
+            with: Redaction.line,
+            in: LogContext(
+                phase: context.phase, message: context.message.map(Redaction.line),
+                frames: context.frames.map(Redaction.line), origin: context.origin.map(Redaction.line),
+                nearby: context.nearby.map(Redaction.line), host: context.host))
+    }
+
+    private func replacingLines(with replacement: (String) -> String, in context: LogContext) -> FailureDiagnosis {
         func hidden(_ line: String, _ kind: String) -> String {
-            line.isEmpty || FailureKind.seenByAgents.contains(kind) ? "" : hiddenEngineText
+            line.isEmpty || FailureKind.seenByAgents.contains(kind) ? "" : replacement(line)
         }
         var shown = FailureDiagnosis(
             kind: kind, rank: rank, node: node, worldRank: worldRank, die: die,
@@ -120,7 +136,7 @@ public struct FailureDiagnosis: Codable, Hashable, Sendable {
                     rank: $0.rank, node: $0.node, kind: $0.kind, line: hidden($0.line, $0.kind),
                     milliseconds: $0.milliseconds)
             },
-            context: LogContext(phase: context.phase, frames: context.frames, host: context.host))
+            context: context)
         shown.selected = inTable
         return shown
     }

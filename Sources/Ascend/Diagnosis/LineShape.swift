@@ -20,7 +20,8 @@ enum LineShape: Hashable, Sendable {
     case entry
     case text
 
-    private static let marks = PatternSet<LineShape>([
+    private static let marks = PatternSet<LineShape>(texts)
+    static let texts: [(text: String, shape: LineShape)] = [
         ("Traceback (most recent call last):", .traceback),
         ("During handling of the above exception", .link),
         ("The above exception was the direct cause", .link), ("+-+-------", .link),
@@ -30,19 +31,23 @@ enum LineShape: Hashable, Sendable {
         ("Thread … ): \"MainThread\"", .sample),
         ("Current thread 0x", .thread(isCurrent: true)), ("Thread 0x", .thread(isCurrent: false)),
         ("it/s]", .entry), ("s/it]", .entry), ("Warning: ", .entry),
-    ])
+    ]
 
     init(_ line: LogLine) {
         let body = line.body
         if line.isIndented, let frame = StackFrame(body) {
             self = .frame(frame)
         } else if let name = Self.exceptionName(body) {
-            let endings = ["Error", "Exception", "Interrupt", "SystemExit", "ExceptionGroup"]
-            let isCertain = name != "Error" && endings.contains { name.hasSuffix($0) }
+            let isCertain: Bool = Self.isCertainException(name)
             self = isCertain ? .exception(isCertain: true) : Self.mark(body) ?? .exception(isCertain: false)
         } else {
             self = Self.mark(body) ?? (Self.beginsEntry(body) ? .entry : .text)
         }
+    }
+
+    static func isCertainException(_ name: String) -> Bool {
+        let endings: [String] = ["Error", "Exception", "Interrupt", "SystemExit", "ExceptionGroup"]
+        return name != "Error" && endings.contains { name.hasSuffix($0) }
     }
 
     private static func mark(_ body: [UInt8]) -> LineShape? { marks.first(in: body)?.value }

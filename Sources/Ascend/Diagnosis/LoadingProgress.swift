@@ -102,6 +102,18 @@ public struct LoadingReader: Hashable, Sendable {
         phases.append(PhaseStart(step.phase, at: time))
     }
 
+    /// The log texts of loading.yaml and the phase that each one shows.
+    static let texts: [(text: String, phase: LoadingProgress.Phase)] = {
+        let text: String = String(decoding: PackageResources.loading_yaml, as: UTF8.self)
+        let document: YAMLNode? = try? YAMLNode(parsing: text, file: "loading.yaml")
+        return LoadingProgress.Phase.allCases.flatMap { phase in
+            guard let texts = document?[phase.rawValue]?.elements else {
+                fatalError("the built-in loading.yaml has no valid list for \(phase)")
+            }
+            return texts.compactMap(\.scalarText).map { ($0, phase) }
+        }
+    }()
+
     /// The step that one line reports.
     private struct Step: Hashable, Sendable {
         let phase: LoadingProgress.Phase
@@ -109,18 +121,7 @@ public struct LoadingReader: Hashable, Sendable {
         /// The index of the matching text. It distinguishes the start of a phase from its end.
         let mark: Int
 
-        /// The log texts of loading.yaml and the phase that each one shows.
-        private static let marks: PatternSet<LoadingProgress.Phase> = {
-            let text = String(decoding: PackageResources.loading_yaml, as: UTF8.self)
-            let document = try? YAMLNode(parsing: text, file: "loading.yaml")
-            return PatternSet(
-                LoadingProgress.Phase.allCases.flatMap { phase in
-                    guard let texts = document?[phase.rawValue]?.elements else {
-                        fatalError("the built-in loading.yaml has no valid list for \(phase)")
-                    }
-                    return texts.compactMap(\.scalarText).map { ($0, phase) }
-                })
-        }()
+        private static let marks: PatternSet<LoadingProgress.Phase> = PatternSet(LoadingReader.texts)
 
         init?(_ line: LogLine) {
             guard let found = Self.marks.first(in: line.text) else { return nil }

@@ -35,7 +35,7 @@ extension NodeReport {
             guard case .loggedError(let shard, let kind, _, let frame, let count) = note else {
                 return note
             }
-            return .loggedError(shard, kind: kind, line: "", frame: frame, count: count)
+            return .loggedError(shard, kind: kind, line: "", frame: frame.map(Redaction.line), count: count)
         }
         return report
     }

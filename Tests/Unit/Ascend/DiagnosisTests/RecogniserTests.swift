@@ -12,6 +12,7 @@ import Testing
     ) -> [LogFinding] {
         var reader = EngineLogReader(shape: shape)
         reader.read(Array(text.utf8), within: TimeSpan(earliest: earliest, latest: latest))
+        RedactionTests.expectSameFault(in: reader.findings.map(\.line))
         return reader.findings
     }
 
