@@ -207,6 +207,44 @@ paths:
           description: The restarts are in the order in which their generations ended.
           content: {application/json: {schema: {$ref: "#/components/schemas/Restarts"}}}
         default: {$ref: "#/components/responses/Refused"}
+  /v1/redacted/status:
+    get:
+      x-role: read
+      summary: The status for a bundle, as the role `view` gets it
+      responses:
+        "200":
+          description: The status without the text of engines.
+          content: {application/json: {schema: {$ref: status.schema.json}}}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/redacted/why:
+    get:
+      x-role: read
+      summary: The reason for the state of a group, for a bundle
+      description: >-
+        The answer of the role `view`, with the known phrases of the log lines of the last failure. `<cut:N>` stands for
+        N other bytes.
+      parameters:
+        - name: group
+          in: query
+          required: true
+          schema: {type: string}
+          description: The name of a group, or `router`.
+      responses:
+        "200":
+          description: The part of the status that concerns the group.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Why"}}}
+        default: {$ref: "#/components/responses/Refused"}
+  /v1/redacted/events:
+    get:
+      x-role: read
+      summary: The events for a bundle, as the role `view` gets them
+      responses:
+        "200":
+          description: One event per line.
+          content:
+            application/x-ndjson:
+              schema: {$ref: "#/components/schemas/Event"}
+        default: {$ref: "#/components/responses/Refused"}
   /v1/logs:
     get:
       x-role: read

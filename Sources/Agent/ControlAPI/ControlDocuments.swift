@@ -57,7 +57,7 @@ public struct WhyAnswer: Codable, Sendable {
     public let serving: Bool?
     public let nextLaunch: WallTime?
     public let restarts: Int
-    public let lastFailure: ClusterStatus.Failure?
+    public internal(set) var lastFailure: ClusterStatus.Failure?
     public let lastRestart: RestartSummary?
     /// The ranks that report a problem. It may explain a group that seems to be healthy.
     public let ranks: [Rank]

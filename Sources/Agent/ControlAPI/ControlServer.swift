@@ -110,6 +110,10 @@ public final class ControlServer {
             "/v1/events": (.view, events),
             "/v1/restarts": (.view, restarts),
             "/v1/logs": (.read, logs),
+            // These are paths and no parameter, so that an older agent refuses them.
+            "/v1/redacted/status": (.read, withReports { self.status($0.asViewer) }),
+            "/v1/redacted/why": (.read, withReports(redactedWhy)),
+            "/v1/redacted/events": (.read, { try self.events($0.asViewer) }),
             "/v1/doctor": (.read, doctor),
             "/v1/inventory": (.read, inventory),
             "/v1/revisions": (.read, revisions),
@@ -237,7 +241,15 @@ public final class ControlServer {
         }
     }
 
-    private func why(_ exchange: Exchange) throws {
+    private func why(_ exchange: Exchange) throws { exchange.answer(try whyAnswer(exchange)) }
+
+    private func redactedWhy(_ exchange: Exchange) throws {
+        var answer: WhyAnswer = try whyAnswer(exchange.asViewer)
+        answer.addRedactedEvidence(from: source.state)
+        exchange.answer(answer)
+    }
+
+    private func whyAnswer(_ exchange: Exchange) throws -> WhyAnswer {
         guard let group = exchange["group"] else {
             throw Rejection(.badRequest, "group=NAME is missing", Advice.groups)
         }
@@ -248,7 +260,7 @@ public final class ControlServer {
         }
         var answer = WhyAnswer(found, status)
         answer.starts = source.starts(of: GroupName(group))
-        exchange.answer(answer)
+        return answer
     }
 
     private func state(_ exchange: Exchange) { exchange.answer(StateAnswer(source.state)) }

@@ -44,6 +44,13 @@ struct Exchange {
 
     var role: AccessRole { caller.role }
 
+    /// The same request from a caller who sees no text of an engine.
+    var asViewer: Exchange {
+        var viewer: Caller = caller
+        viewer.role = min(role, .view)
+        return Exchange(request: request, responder: responder, caller: viewer)
+    }
+
     /// The checked name of the caller, and the person for whom it says that it acts.
     var author: String {
         guard let person = request.headers["From"], person.replacing("@", with: "").isSafeName

@@ -23,6 +23,15 @@ extension WhyAnswer {
         }
     }
 
+    /// Gives an answer without the text of engines the known phrases of the lines of its failure.
+    mutating func addRedactedEvidence(from state: ReplicatedState) {
+        guard let cause: EndCause = state.record(of: GroupName(group)).lastFailure?.cause else { return }
+        lastFailure?.logTail = cause.logTail.map(Redaction.line)
+        lastFailure?.diagnosis = cause.diagnosis.map {
+            ClusterStatus.Diagnosis($0.redacted, seen: cause.reason.withoutEngineText)
+        }
+    }
+
     private static func waits(_ group: ClusterStatus.Group, isAllStopped: Bool) -> String? {
         switch group.state {
         case .waiting, .backoff: group.why

@@ -70,7 +70,7 @@ class OpenAPI(unittest.TestCase):
         wait_for("a restart", lambda: self.cluster.status()["groups"][1]["generation"] > 1)
         self.cluster.wait_until_ready()
         for target in ["why?group=decode-0", "logs?shard=decode-0&lines=5", "plan?confirmed=true",
-                       "inventory?node=node-2"]:
+                       "inventory?node=node-2", "redacted/why?group=decode-0"]:
             self.check(f"/v1/{target}")
         for method, path in sorted(OPERATIONS - self.checked):
             if method == "get":
