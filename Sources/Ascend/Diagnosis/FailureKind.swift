@@ -85,7 +85,12 @@ public struct FailureKind: Hashable, Sendable {
     /// the time is over, and it makes no native library fail.
     public func mayFollowCancel(saying line: String) -> Bool {
         let hasWaitedForCache = line.contains("timed out") && line.contains("WaitingForInput")
-        return followsCancel && !hasWaitedForCache && NativeError(Array(line.utf8)) == nil
+        return followsCancel && !hasWaitedForCache && NativeError(Array(line.utf8)) == nil && line != hiddenEngineText
+    }
+
+    /// What a reader without the logs gets for a line. It is not empty if the line rules out a cancel.
+    public func hiding(_ line: String) -> String {
+        followsCancel && !mayFollowCancel(saying: line) ? hiddenEngineText : ""
     }
 
     /// Whether the numbers of many lines show this kind, and no text does.

@@ -32,10 +32,11 @@ extension NodeReport {
         var report = self
         report.shards = shards.map(\.withoutEngineText)
         report.notes = notes.map { note in
-            guard case .loggedError(let shard, let kind, _, let frame, let count) = note else {
+            guard case .loggedError(let shard, let kind, let line, let frame, let count) = note else {
                 return note
             }
-            return .loggedError(shard, kind: kind, line: "", frame: frame.map(Redaction.line), count: count)
+            let hidden: String = FailureKind.named(kind).hiding(line)
+            return .loggedError(shard, kind: kind, line: hidden, frame: frame.map(Redaction.line), count: count)
         }
         return report
     }

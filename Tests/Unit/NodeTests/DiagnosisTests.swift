@@ -186,6 +186,11 @@ import Testing
         #expect(
             try cluster.status(index).notes.filter { $0.text.contains("transfer") }.map(\.severity)
                 == [isExcused ? .info : .warning])
+        let simulation = cluster.simulation
+        let hidden = try #require(simulation.asked(index))
+            .status(at: simulation.now, wall: simulation.wall(of: index), withEngineText: false)
+        #expect(hidden.notes.filter { $0.text.contains("transfer") }.map(\.severity) == [isExcused ? .info : .warning])
+        #expect(!hidden.notes.contains { $0.text.contains(line) })
     }
 
     @Test func `findings of an older generation do not affect the newer one`() throws {
