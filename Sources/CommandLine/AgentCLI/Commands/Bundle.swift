@@ -3,6 +3,7 @@
 import Ascend
 import Base
 import ControlAPI
+import Diagnosis
 import Doctor
 import EventLoop
 import Node
@@ -10,17 +11,25 @@ import Planning
 import Profiles
 import Shell
 
+extension OptionSpec {
+    static let rawLogs: OptionSpec = OptionSpec(
+        "raw-logs", "keep the whole text of the logs in the file; it may have prompts and answers")
+}
+
 /// Collects the sections of a bundle.
 struct Bundle {
     private let control: ControlClient
     private var status: ClusterStatus
     private let screen = Screen(colour: false, now: currentWallTime())
-    private var sections = "glm-agent \(programVersion)\n"
+    private var sections: String = ""
     /// Some versions of firmware and kernels look like addresses.
     private var versions: [String] = []
 
-    init(from control: ControlClient, status: ClusterStatus) {
-        self.control = control
+    /// `status` only names the nodes and the groups. No section shows it.
+    init(from control: ControlClient, status: ClusterStatus, hasRawLogs: Bool) {
+        var client: ControlClient = control
+        client.isRedacted = !hasRawLogs
+        self.control = client
         self.status = status
     }
 
@@ -53,13 +62,18 @@ struct Bundle {
         add("status") { try current.get().json.pretty }
         add("events") { try control.events().suffix(100).map { EventView().text(of: $0) }.text }
         add("profile") { try control.deployment().profile.yaml }
-        logs += (nodes + [status.leader ?? status.node]).map { NodeID($0).agentLogName }
-        for name in logs.uniqued { addLog(name) }
+        for name in logs.uniqued { addLog(name, redaction: Redaction.log) }
+        for node in (nodes + [status.leader ?? status.node]).uniqued {
+            addLog(NodeID(node).agentLogName, redaction: AgentLogRedaction.log)
+        }
     }
 
     /// Writes the sections so far, with addresses and secrets replaced.
     func write(to path: String) throws {
-        let text = redacted(sections, hosts: status.members.map(\.address), versions: versions)
+        let body: String = control.isRedacted ? sections.replacing(hiddenEngineText, with: "<cut>") : sections
+        let text: String =
+            "glm-agent \(programVersion)\n\(contents)"
+            + redacted(body, hosts: status.members.map(\.address), versions: versions)
         do throws(UVError) {
             try Files.replace(path, with: Array(text.utf8), permissions: 0o600)
         } catch {
@@ -69,9 +83,24 @@ struct Bundle {
         }
     }
 
-    static func advice(for path: String) -> String {
-        "Wrote \(path). Addresses and secrets are replaced.\n"
-            + "Read it before you publish it: it has node names and paths, and logs may have prompts.\n"
+    func advice(for path: String) -> String { "Wrote \(path).\n\(contents)Read it before you publish it.\n" }
+
+    /// What the file has, and what it lacks.
+    private var contents: String {
+        let logs: String =
+            control.isRedacted
+            ? """
+            Prompts and answers are left out: of the logs, only known phrases, numbers and names of code stay.
+            <cut:N> stands for N other bytes. The same command with --raw-logs keeps them.
+            """
+            : "The logs are whole (--raw-logs). They may have prompts and answers, also as numbers of tokens."
+        return "Addresses and secrets are replaced. Node names and paths are not.\n\(logs)\n"
+    }
+
+    /// The reason of a restart may quote an engine. The events have it without that text.
+    mutating func addDrill(_ title: String, result: String, restartReason: String?) {
+        let quoted: String = control.isRedacted ? restartReason ?? "" : ""
+        add(title) { quoted.isEmpty ? result : result.replacing(quoted, with: "see the events") }
     }
 
     /// A lost node must not prevent the report about its loss.
@@ -80,11 +109,11 @@ struct Bundle {
         do { sections += try content() } catch { sections += "not available: \(error)\n" }
     }
 
-    private mutating func addLog(_ name: String) {
+    private mutating func addLog(_ name: String, redaction: (String) -> String) {
         add("log of \(name)") { [control] in
             var log = ""
             try control.stream(controlPath("/v1/logs", ["shard": name, "lines": "300"]), onText: { log += $0 })
-            return log
+            return control.isRedacted ? redaction(log) : log
         }
     }
 

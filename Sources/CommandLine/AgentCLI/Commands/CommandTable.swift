@@ -98,9 +98,10 @@ extension CommandSpec {
             the logs of all ranks. A group that has not failed shows what it waits for. The file of --bundle
             has the evidence, the versions, the doctor's result, the status, the events, the profile, and the
             end of the log of each rank and its agent. A table shows the phases of the last starts on each node.
+            Logs may have prompts and answers, so the file keeps only their known phrases, unless --raw-logs is given.
             Without GROUP, the command lists all problems of the cluster, as the web page does.
             """,
-        options: [.socket, .config, .json, .slow, .evidence, .bundle, .bundleFile],
+        options: [.socket, .config, .json, .slow, .evidence, .bundle, .bundleFile, .rawLogs],
         positionals: [
             PositionalSpec("GROUP", optional: true, completion: .group, "the group, as status names it; or router")
         ], ownExitCodes: [.notReady],

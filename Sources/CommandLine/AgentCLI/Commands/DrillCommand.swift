@@ -32,9 +32,9 @@ extension CommandSpec {
 
             `all` lists its drills with their cost, and asks once. It stops at the first drill that does not
             pass. Its report also has versions, the doctor's findings, events and logs, with addresses and
-            secrets replaced.
+            secrets replaced. It has no prompts and no answers, unless --raw-logs is given.
             """,
-        options: [.socket, .config, .json, .yes, .preview, .freezeTime, .drillLimit, .drillReport],
+        options: [.socket, .config, .json, .yes, .preview, .freezeTime, .drillLimit, .drillReport, .rawLogs],
         positionals: [
             PositionalSpec(
                 "WHAT", optional: true,
@@ -57,8 +57,8 @@ func runDrill(_ invocation: Invocation) throws -> ExitCode {
         }
         return try runAllDrills(invocation)
     }
-    guard !invocation.arguments.has(.drillReport), !invocation.arguments.has(.preview) else {
-        throw invocation.misuse("only `drill all` has --output and --dry-run")
+    guard ![OptionSpec.drillReport, .preview, .rawLogs].contains(where: invocation.arguments.has) else {
+        throw invocation.misuse("only `drill all` has --output, --raw-logs and --dry-run")
     }
     guard let what = DrillKind(rawValue: invocation.subject) else {
         invocation.console.show(ArgumentParser.glmAgent.help(of: .drill))

@@ -94,7 +94,7 @@ func runAllDrills(_ invocation: Invocation) throws -> ExitCode {
         var drills: [DrillReport] = []
     }
     var outcome = Outcome(file: invocation.arguments[.drillReport] ?? "glm-agent-drills.txt")
-    var bundle = Bundle(from: control, status: before)
+    var bundle = Bundle(from: control, status: before, hasRawLogs: invocation.arguments.has(.rawLogs))
     var groups: [String] = []
     bundle.add("drills") { series.text }
     for (order, _) in series.drills where outcome.passed {
@@ -102,23 +102,25 @@ func runAllDrills(_ invocation: Invocation) throws -> ExitCode {
         try bundle.write(to: outcome.file)
         invocation.prose?.out()
         var text = ""
+        var restartReason: String?
         do {
             let (report, result) = try perform(order, invocation)
             outcome.drills.append(report)
             (outcome.passed, text) = (report.passed, result)
+            restartReason = report.shard?.restart?.why
         } catch {
             (outcome.passed, text) = (false, "not passed: \(error)\n")
             if invocation.isJSON { invocation.console.complain("\(order.title): \(error)") }
         }
         invocation.prose?.show(text)
-        bundle.add(order.title) { text }
+        bundle.addDrill(order.title, result: text, restartReason: restartReason)
         if order.isOfShard { groups.append(order.group) }
     }
     bundle.collect(groups: groups.uniqued, nodes: outcome.drills.map(\.node), onProgress: invocation.console.complain)
     try bundle.write(to: outcome.file)
     let passed = outcome.drills.count(where: \.passed)
     invocation.show(outcome) { _ in
-        "\n\(passed) of \(series.drills.count) drills passed\n" + Bundle.advice(for: outcome.file)
+        "\n\(passed) of \(series.drills.count) drills passed\n" + bundle.advice(for: outcome.file)
     }
     return outcome.passed ? .success : .failure
 }

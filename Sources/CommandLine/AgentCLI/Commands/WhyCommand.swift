@@ -13,7 +13,7 @@ extension OptionSpec {
     static let evidence = OptionSpec(
         "verbose", short: "v", "show all details, such as what the other ranks reported"
     )
-    static let bundle = OptionSpec("bundle", "write a file for a bug report, with addresses and secrets replaced")
+    static let bundle = OptionSpec("bundle", "write a file for a bug report, without prompts, addresses and secrets")
     static let bundleFile = OptionSpec(
         "output", value: "FILE", completion: .file, "the file of --bundle (default: why-GROUP.txt)")
 }
@@ -21,6 +21,7 @@ extension OptionSpec {
 func showWhy(_ invocation: Invocation) throws -> ExitCode {
     let arguments = invocation.arguments
     let wantsBundle = arguments.has(.bundle) || arguments[.bundleFile] != nil
+    guard wantsBundle || !arguments.has(.rawLogs) else { throw invocation.misuse("--raw-logs needs --bundle") }
     if try invocation.subject.isEmpty || !wantsBundle && isReplacedByFallback(invocation) {
         guard !wantsBundle else { throw invocation.misuse("--bundle needs a GROUP") }
         if arguments.has(.slow) { return try showWhySlow(invocation) }
@@ -39,11 +40,12 @@ func showWhy(_ invocation: Invocation) throws -> ExitCode {
         return answer.state == .ready ? .success : .notReady
     }
     let path = arguments[.bundleFile] ?? "why-\(answer.group).txt"
-    var bundle = Bundle(from: invocation.control, status: try invocation.control.status())
+    var bundle = Bundle(
+        from: invocation.control, status: try invocation.control.status(), hasRawLogs: arguments.has(.rawLogs))
     bundle.collect(groups: [answer.group], onProgress: invocation.console.complain)
     try bundle.write(to: path)
     struct Written: Encodable { let file: String }
-    return invocation.show(Written(file: path)) { _ in Bundle.advice(for: path) }
+    return invocation.show(Written(file: path)) { _ in bundle.advice(for: path) }
 }
 
 /// Such a group is in no plan any more. Its failure is a problem of the cluster.

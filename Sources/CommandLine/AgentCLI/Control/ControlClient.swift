@@ -35,6 +35,8 @@ struct ControlClient {
     var onWaiting: ((String) -> Void)?
     /// Nil if this machine reaches the socket by itself.
     var relay: ControlRelay?
+    /// Whether the status, `why` and the events must have nothing that a client of an engine sent or got.
+    var isRedacted: Bool = false
 
     func get<Answer: Decodable>(_ path: String) throws -> Answer {
         try ask(ControlRequest(path: path, timeoutSeconds: timeout.inSeconds))
@@ -78,20 +80,22 @@ struct ControlClient {
 
     // MARK: - Documents
 
+    private var documents: String { isRedacted ? "/v1/redacted" : "/v1" }
+
     func status() throws -> ClusterStatus {
-        let status: ClusterStatus = try get("/v1/status")
+        let status: ClusterStatus = try get("\(documents)/status")
         if !status.quorum.ok { relay?.leaveNode() }
         return status
     }
 
     func why(_ group: String) throws -> WhyAnswer {
-        try get(controlPath("/v1/why", ["group": group]))
+        try get(controlPath("\(documents)/why", ["group": group]))
     }
 
     /// All events that the cluster still has. Kinds that only a newer agent knows are left out.
     func events() throws -> [EventDocument] {
         var all: [String] = []
-        try lines("/v1/events") { all.append($0) }
+        try lines("\(documents)/events") { all.append($0) }
         return all.compactMap { try? EventLine(json: AgentAnswer(JSONValue(parsing: $0)).json).event }
     }
 
