@@ -433,7 +433,7 @@ import YAML
         let configuration = try parse(text)
         #expect(configuration.nodes.count == 4)
         // The lines that are commented out are valid too. An alternative follows the line that it replaces.
-        let alternatives = ["# profile_file", "# engine: {"]
+        let alternatives = ["# profile_file", "# engine: {", "# api_key_file"]
         let everything = text.split(separator: "\n").compactMap { line -> String? in
             let isField = line.firstMatch(of: /^# {1,11}[a-zA-Z_-]+:( |$)/) != nil
             if alternatives.contains(where: line.hasPrefix) { return nil }

@@ -35,7 +35,7 @@ import YAML
     }
 
     @Test func `a change to another profile names its overrides`() throws {
-        let other = "profile: glm-5.1-w4a8-2p1d-48p-in128k-out1k-prefix90-50ms\nmodel_path: /w\n"
+        let other = "profile: glm-5.1-w4a8-2p1d-48p-in128k-out1k-prefix90-50ms\nmodel_path: /w\nparsers: profile\n"
         let changes = try read(other + "overrides: {environment: {RISKY: '1'}}").deployment
             .changes(from: read(Self.smallest).deployment).map(\.setting)
         #expect(changes.first == "profile" && changes.contains { $0.hasSuffix(".RISKY") }, "\(changes)")
@@ -45,7 +45,7 @@ import YAML
     @Test(arguments: ProfileCatalog.names)
     func `a published deployment is printed as its name and its weights`(name: String) throws {
         let text = "profile: \(name)\nmodel_path: /w\n"
-        #expect(try read(text).deployment.file.text == text)
+        #expect(try read(text).deployment.file.text == text + "api_key_file: none\nparsers: glm\n")
     }
 
     @Test(arguments: [
@@ -56,7 +56,7 @@ import YAML
         "timing: {load_limit: 2h, stop_grace: 1500ms, canary_interval: off, restart_budget: 9}",
         "launch_gate: {accept: [{check: 8, node: a, die: 5}, {check: 13}]}\npreflight: off",
         "launch_gate: off", "endpoint: 10.0.0.100:8000", "endpoint: balancer\ngroups: {router: 1}",
-        "api_key_file: /k", "fallback_return: manual", "fallback: [\(mixed)]\n" + secrets,
+        "api_key_file: /k", "parsers: profile", "fallback_return: manual", "fallback: [\(mixed)]\n" + secrets,
         "fallback: [{profile: ours, extends: [\(mixed)]}]\noverrides: {source: []}",
     ])
     func `the printed file has the same deployment, and names the profile`(settings: String) throws {

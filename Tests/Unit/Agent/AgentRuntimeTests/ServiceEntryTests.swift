@@ -163,10 +163,13 @@ import YAML
 
     @Test(
         arguments: [
-            ("", [nil, nil], false), ("parsers: profile", [nil, nil], false),
+            ("", ["glm47", "glm47"], false), ("parsers: profile", [nil, nil], false),
             ("parsers: glm", ["glm47", "glm47"], false),
             ("overrides: {arguments: {--tool-call-parser: glm47}}", ["glm47", "glm47"], false),
-            ("overrides: {roles: {decode: {arguments: {--tool-call-parser: glm47}}}}", ["glm47", nil], true),
+            (
+                "parsers: profile\noverrides: {roles: {decode: {arguments: {--tool-call-parser: glm47}}}}",
+                ["glm47", nil], true
+            ),
             (
                 "parsers: glm\noverrides: {roles: {decode: {arguments: {--tool-call-parser: glm}}}}", ["glm", "glm47"],
                 true
@@ -206,7 +209,9 @@ import YAML
         let plan = try profile.plan(on: (1...4).map { Candidate(node: NodeID("n\($0)"), address: "10.0.0.\($0)") })
         let rendered = try RenderedPlan(profile: profile, modelPath: "/w", plan: plan) { _ in "eth0"
         }
-        #expect(rendered.routerScript?.text.contains("--api-key \"$(cat /k)\"") == true)
+        for text in ["key_file=/k\n", "<\"$key_file\"", "--api-key \"$api_key\""] {
+            #expect(rendered.routerScript?.text.contains(text) == true)
+        }
     }
 
     @Test func `the changes name the endpoint, the key file and the fallback`() throws {

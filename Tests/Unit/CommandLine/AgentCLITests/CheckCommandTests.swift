@@ -12,7 +12,8 @@ import Testing
 @Suite struct CheckCommandTests {
     /// Checks the file of one node at 127.0.0.1 whose profile needs two nodes.
     private func check(
-        _ more: String, command: String = "check", secretMode: UInt16 = 0o600, controlSocket: String = "agent.sock"
+        _ more: String, command: String = "check", secretMode: UInt16 = 0o600, controlSocket: String = "agent.sock",
+        defaults: String = "api_key_file: none\nfirewall: \"off\""
     ) throws -> (ExitCode, Printed) {
         let directory = try TemporaryDirectory()
         let file = "\(directory.path)/agent.yaml"
@@ -25,6 +26,7 @@ import Testing
             state_directory: state
             control_socket: \(controlSocket)
             \(more)
+            \(defaults)
 
             """
         try Files.replace(file, with: Array(text.utf8))
@@ -64,6 +66,19 @@ import Testing
         #expect(code == .usage)
         #expect(printed.out.isEmpty)
         #expect(printed.complaints.contains(mistake.complaint), "\(printed.complaints)")
+    }
+
+    @Test func `a file that says nothing about a key is refused`() throws {
+        let (code, printed) = try check("engine: rehearsal", defaults: "firewall: check")
+        #expect(code == .usage && printed.complaints.contains("write `api_key_file: none`"), "\(printed.complaints)")
+    }
+
+    @Test func `a new node that cannot close its ports is refused with both ways out`() throws {
+        let (code, printed) = try check("engine: rehearsal\nhost_root: /proc", defaults: "api_key_file: none")
+        #expect(code == .usage)
+        for text in ["nft is not installed", "Install nftables", "`firewall: off`"] {
+            #expect(printed.complaints.contains(text), "\(printed.complaints)")
+        }
     }
 
     @Test func `a secret that other users can read is refused`() throws {

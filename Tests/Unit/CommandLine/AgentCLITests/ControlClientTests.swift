@@ -124,6 +124,7 @@ struct ControlClientTests {
             profile: glm-5.1-w4a8-16p-in3k5-out1k5-50ms
             model_path: /data/glm
             overrides: {environment: {TASK_QUEUE_ENABEL: 2}}
+            api_key_file: none
 
             """)
         let status = StatusSamples.ready.json.compact
@@ -159,6 +160,7 @@ struct ControlClientTests {
             model_path: /data/glm
             overrides:
               roles: {decode: {arguments: {--mem-fraction-statik: 0.8}}}
+            api_key_file: none
 
             """)
         let (code, printed) = runLine("apply \(file) --yes --socket /nonexistent/agent.sock")

@@ -134,11 +134,23 @@ private let fourPrefills = "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms"
         }
     }
 
-    @Test(arguments: [" --keyless", " --profile glm-5.3-w8a8-1p1d-32p"])
+    @Test(arguments: [" --keyless", " --profile glm-5.3-w8a8-1p1d-32p --keyless"])
     func `the output and the file say that no key is demanded`(option: String) throws {
         #expect(write(option).1.out.contains("demands no key"))
         let text = try Files.text(file)
-        #expect(text.contains("demands no key") && !text.contains("api_key_file"))
+        #expect(text.contains("demands no key") && text.contains("\napi_key_file: none\n"))
+        #expect(!Files.exists("\(directory.path)/none"))
+    }
+
+    @Test func `a profile whose router has no key does not give the key up`() {
+        #expect(write(" --profile glm-5.3-w8a8-1p1d-32p").0 == .failure && !Files.exists(file))
+    }
+
+    @Test func `the firewall is on, and git ignores the secrets beside its earlier patterns`() throws {
+        try Files.replace("\(directory.path)/.gitignore", with: Array("*.log".utf8))
+        _ = write()
+        #expect(try Files.text(file).contains("firewall: apply"))
+        #expect(try Files.text("\(directory.path)/.gitignore") == "*.log\n/api-key\n/secret\n/*.key\n")
     }
 
     @Test func `an existing file stays`() throws {

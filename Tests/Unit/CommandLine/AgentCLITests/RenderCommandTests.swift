@@ -102,7 +102,7 @@ import Testing
         let (code, printed) = render(Self.named, "--output \(directory.path)/scripts")
         umask(mask)
         #expect(code == .success, "\(printed.complaints)")
-        let files = try Files.list("\(directory.path)/scripts").map(\.name)
+        let files = try Files.list("\(directory.path)/scripts").map(\.name).filter { !$0.hasPrefix(".") }
         #expect(files == ["a.sh", "b.sh", "c.sh", "d.sh", "router.sh"])
         for file in files {
             let path = "\(directory.path)/scripts/\(file)"
@@ -112,6 +112,20 @@ import Testing
         }
         let one = readText("\(directory.path)/scripts/b.sh")
         #expect(one == render(Self.named, "--node b").1.out)
+    }
+
+    @Test func `only its own unedited files are replaced, unless an option says so`() throws {
+        let directory = try TemporaryDirectory()
+        let (output, other) = ("--output \(directory.path)", Self.named.replacing("10.", with: "11."))
+        #expect(render(Self.named, output).0 == .success)
+        #expect(render(other, output).0 == .success)
+        let second = readText("\(directory.path)/a.sh")
+        #expect(second.contains("11."))
+        try Files.replace("\(directory.path)/router.sh", with: Array("mine".utf8))
+        #expect(render(Self.named, output).0 == .failure)
+        #expect(readText("\(directory.path)/router.sh") == "mine" && readText("\(directory.path)/a.sh") == second)
+        #expect(render(Self.named, output + " --overwrite").0 == .success)
+        #expect(readText("\(directory.path)/router.sh") != "mine")
     }
 
     @Test func `only the owner can read a script with a key`() throws {
