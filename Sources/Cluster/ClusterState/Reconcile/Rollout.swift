@@ -141,7 +141,11 @@ struct Rollout: Rules {
             guard next == state else { return }
         }
         let retirements = Succession(self).next(among: inTurn(outdated.filter { !endsAtOnce($0, $1) }), &held)
-        guard !awaitsCauseOfFailure else { return }
+        // A predecessor that is about to stay needs no borrowed node, although the plan still gives it one.
+        let awaitsReinstatement: Bool = state.retired.contains {
+            $0.takesTraffic && !seen[$0.name].leftovers.isEmpty && isTakenBack($0)
+        }
+        guard !awaitsCauseOfFailure, !awaitsReinstatement else { return }
         for retirement in retirements { next.take(retirement, stamp) }
     }
 
