@@ -41,15 +41,18 @@ public struct RenderedPlan: Encodable, Sendable {
     ///   - modelPath: the directory of the weights.
     ///   - plan: the plan to render.
     ///   - sglang: the installed version. If it is nil, the profile is used without translation.
+    ///   - keepsRouter: whether the profile's router stays, also if that version comes with another one.
     ///   - pythonEnvironment: the environment whose programs come first in the `PATH`.
     ///   - interface: the network interface of a node's address.
     /// - Throws: the settings of the profile that this version does not support.
     public init(
-        profile: Profile, modelPath: String, plan: Plan, sglang: Version? = nil, pythonEnvironment: String? = nil,
-        interface: (NodeID) -> String
+        profile: Profile, modelPath: String, plan: Plan, sglang: Version? = nil, keepsRouter: Bool = false,
+        pythonEnvironment: String? = nil, interface: (NodeID) -> String
     ) throws(DialectRefusal) {
         var profile = profile
-        if let sglang { profile = try profile.withRouter(of: sglang).withBenchmark(of: sglang) }
+        if let sglang {
+            profile = try (keepsRouter ? profile : profile.withRouter(of: sglang)).withBenchmark(of: sglang)
+        }
         var specs: [LaunchSpec] = []
         for group in plan.groups {
             specs += try group.ranks.indices.map { rank throws(DialectRefusal) in

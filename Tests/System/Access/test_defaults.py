@@ -82,10 +82,14 @@ class Defaults(unittest.TestCase):
         service = self.service("1P1D")
         service.settings["python_environment"] = str(service.directory)
         service.settings["overrides"]["source"] = []
-        # The scripts are for the SGLang of the profile.
-        del service.settings["overrides"]["environment"]["GLM_REHEARSAL_SGLANG"]
+        service.form()
         scripts = service.directory / "scripts"
-        run(PROGRAM, "render", service[1].configure(), "--interface", "eth0", "--output", scripts)
+        # The nodes have a newer SGLang than the profile.
+        run(*service[1].inside(PROGRAM, "render", service[1].file, "--interface", "eth0", "--output", scripts))
+        service.glm("stop", "--yes")
+        for node in service.nodes:
+            node.end(signal.SIGTERM)
+            run(*node.inside(PROGRAM, "untune", "--config", node.file))
         (service.directory / "api-key").unlink()
         for node in service.nodes:
             service.spawn(f"{node}.log", *node.inside("bash", scripts / f"{node}.sh"),

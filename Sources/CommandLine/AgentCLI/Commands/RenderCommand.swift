@@ -3,6 +3,7 @@
 import ClusterState
 import AgentRuntime
 import Base
+import ControlAPI
 import EventLoop
 import Fleet
 import Planning
@@ -46,12 +47,15 @@ func renderProfile(_ invocation: Invocation) throws -> ExitCode {
                 + "letters, digits, dots, hyphens, underscores and colons")
     }
     let sglang = try invocation.value(.sglang, "a version such as 0.5.12") { Version($0) }
+    let running: Version? = sglang == nil && arguments.has(.output) ? runningSGLang(of: file, invocation) : nil
     let plan: Plan
     let rendered: RenderedPlan
     do {
         plan = try profile.planOrFail(on: nodes)
         rendered = try RenderedPlan(
-            profile: profile, modelPath: model, plan: plan, sglang: sglang,
+            profile: profile, modelPath: model, plan: plan, sglang: sglang ?? running,
+            // Only the router of the profile can demand a key.
+            keepsRouter: running != nil || profile.routerKeyFile != nil,
             pythonEnvironment: file?.whole?.pythonEnvironment, interface: { _ in interface })
     } catch {
         throw invocation.misuse("\(error)")
@@ -59,6 +63,25 @@ func renderProfile(_ invocation: Invocation) throws -> ExitCode {
     invocation.console.warn(plan.spares.map { "\($0) is not used: every rank of \(profile.name) has a node" })
     for warning in rendered.warnings { invocation.console.complain(warning) }
     return try show(rendered, of: file, spares: plan.spares, invocation)
+}
+
+/// The version with which the cluster of a whole file runs. Nil, with a warning, if its agents do not tell one.
+private func runningSGLang(of file: DeploymentFile?, _ invocation: Invocation) -> Version? {
+    guard let file, file.whole != nil, file.deployment.engine.isSGLang else { return nil }
+    let text: ConfigurationText = ConfigurationText(file.text, origin: file.path)
+    let obstacle: String
+    do {
+        let answer: StateAnswer = try ClusterAccess(invocation.arguments, file: text).client.get("/v1/state")
+        let versions: [Version] = try answer.state().instances.compactMap(\.sglang).uniqued
+        if versions.count == 1 { return versions.first }
+        obstacle = versions.isEmpty ? "no engine tells its version" : "the engines have different versions"
+    } catch {
+        obstacle = String(CommandFailure(wrapping: error).reason.prefix { !$0.isNewline })
+    }
+    invocation.console.warn([
+        "\(obstacle), so the scripts are for the SGLang of the profile. If the nodes have another, add --sglang VERSION"
+    ])
+    return nil
 }
 
 /// Names all missing options at once.
@@ -188,7 +211,7 @@ private func keyFile(of source: DeploymentFile) throws -> ScriptDirectory.File? 
 
 /// What ends with the agents.
 private func farewell(_ rendered: RenderedPlan, of source: DeploymentFile) -> [String] {
-    let ports: [String] = ["note: the scripts have no firewall, so keep the nodes in a closed network"]
+    let ports: [String] = ["note: the scripts have no firewall and no admin key, so keep the nodes in a closed network"]
     guard let address: Endpoint = source.deployment.endpoint?.address, let node = rendered.routerScript?.node
     else { return ports }
     return ports + [
