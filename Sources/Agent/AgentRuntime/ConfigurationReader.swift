@@ -22,7 +22,7 @@ struct ConfigurationReader: SettingsReader {
             "cluster", "cluster_id", "nodes", "join", "node", "interface", "secret_file",
             "state_directory",
             "control_socket", "peer_port", "http_listen", "allow", "ascend_environment", "python_environment",
-            "host_tuning", "firewall", "firewall_trusted", "warm_weights", "notify", "access",
+            "host_tuning", "firewall", "firewall_trusted", "warm_weights", "notify", "notify_file", "access",
             "host_root", "also_allow",
         ] + DeploymentReader.fields
 
@@ -46,7 +46,7 @@ struct ConfigurationReader: SettingsReader {
         let deployment = reader.deployment(fields, nodes: nodes, agentPorts: agentPorts)
         let isRehearsal: Bool = Self.isRehearsal(nodes ?? [], deployment?.engine)
         let firewall = mode(fields["firewall"], or: isRehearsal ? HostTuningMode.off : .apply)
-        let webhooks = fields["notify"].map(Webhook.list) ?? []
+        let webhooks = (fields["notify"].map(Webhook.list) ?? []) + (fields["notify_file"].map(self.webhooks) ?? [])
         let allowed = allowed(fields["allow"])
         let former = (fields["also_allow"]?.list(of: "deployments") ?? []).compactMap { entry in
             entry.fields(DeploymentReader.fields).flatMap {
@@ -186,6 +186,21 @@ struct ConfigurationReader: SettingsReader {
             return nil
         }
         return trimmed
+    }
+
+    /// The file is a secret, so only a node needs it.
+    private func webhooks(_ reader: YAMLReader) -> [Webhook] {
+        guard let path: String = path(reader), needsSecret,
+            let file: ConfigurationFile = contents(
+                of: path, for: reader, ifMissing: "put it beside agent.yaml, and run `glm-agent apply` there")
+        else { return [] }
+        do {
+            let list: YAMLNode = try YAMLNode(parsing: String(decoding: file.bytes, as: UTF8.self), file: path)
+            return Webhook.list(YAMLReader(list, field: reader.field, log: reader.log))
+        } catch {
+            for mistake in error.diagnostics { reader.log.report(mistake.message, at: mistake.location, field: "") }
+            return []
+        }
     }
 
     // MARK: - Network and time

@@ -113,7 +113,8 @@ public struct NodeChange {
         var script: [UInt8] = []
         for (field, path) in text.namedPaths.sorted(by: <) {
             guard var named = wanted[path] else { continue }
-            if isTrial, named.isSecret { named = NodeFile(sha256(stage).utf8, mode: named.mode) }
+            let standIn: String = field == "notify_file" ? "[]" : sha256(stage)
+            if isTrial, named.isSecret { named = NodeFile(standIn.utf8, mode: named.mode) }
             script += put(named, at: "\(stage)/check\(path)")
             text.set("\(field): \("\(stage)/check\(path)".json.compact)")
         }

@@ -135,7 +135,7 @@ public struct ConfigurationText {
 public struct SharedConfiguration {
     /// The fields of agent.yaml that name a shared file, with the mode of that file on a node.
     static let fileFields: [(name: String, mode: String)] = [
-        ("secret_file", "600"), ("api_key_file", "600"), ("profile_file", "640"),
+        ("secret_file", "600"), ("api_key_file", "600"), ("notify_file", "600"), ("profile_file", "640"),
     ]
 
     public var text: ConfigurationText

@@ -1,4 +1,4 @@
-// One entry of `notify` in agent.yaml. The URL allows anybody to post, so no error message quotes it.
+// One entry of `notify` or `notify_file`. The URL allows anybody to post, so no error message quotes it.
 
 import Base
 import ClusterState

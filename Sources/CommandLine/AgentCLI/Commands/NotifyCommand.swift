@@ -13,7 +13,7 @@ extension CommandSpec {
     static let notify = CommandSpec(
         name: "notify", run: testWebhooks, summary: "send a test message to every webhook",
         discussion: """
-            The agent of this node posts one message to each entry of `notify` in agent.yaml. The exit code
+            The agent of this node posts one message to each entry of `notify_file` and `notify`. The exit code
             is 1 if a receiver does not accept it. The leader sends the real messages, and the leader can
             change. So run this command on every node.
             """,

@@ -33,7 +33,7 @@ private func writeNewFile(_ invocation: Invocation) throws -> ExitCode {
     console.out("wrote \(path): \(configuration.profile.name) on \(counted(nodes.count, "node"))\(layout)")
     let directory: String = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
     // An agent that runs with this file writes the key of its node beside it.
-    if let ignored: String = try ignoreInGit(["/api-key", "/secret", "/*.key"], in: directory) {
+    if let ignored: String = try ignoreInGit(["/api-key", "/secret", "/webhooks.yaml", "/*.key"], in: directory) {
         console.out("wrote \(ignored): git takes no key and no secret")
     }
     if let key = try text.path("api_key_file", beside: path), !Files.exists(key) {

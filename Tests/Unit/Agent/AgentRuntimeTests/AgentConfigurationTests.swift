@@ -388,6 +388,22 @@ import YAML
         #expect(found.contains { $0.contains("--with-secrets") }, "\(found)")
     }
 
+    @Test func `webhooks come from a file of their own, which only a node needs`() throws {
+        let text = Self.smallest + "notify_file: webhooks.yaml\n"
+        func files(_ hooks: String) -> [String: ConfigurationFile] {
+            ["/etc/x/secret": .init(Self.secretText), "/etc/x/webhooks.yaml": .init(hooks)]
+        }
+        let hooks = try parse(text, files: files("- url: https://hooks.slack.com/PRIVATE\n")).webhooks
+        #expect(hooks.map { "\($0.name) \($0.format)" } == ["notify_file[0] slack"])
+        for wrong in ["https://h/PRIVATE", "- url: 'https://h/PRIVATE", "- https://h/PRIVATE", "- url: h/PRIVATE"] {
+            let found = complaints(text, files: files(wrong))
+            #expect(
+                found.count == 1 && found[0].contains("webhooks.yaml:") && !found[0].contains("PRIVATE"), "\(found)")
+        }
+        #expect(complaints(text).first?.contains("cannot read /etc/x/webhooks.yaml") == true)
+        #expect(try AgentConfiguration(text: text, profile: []).webhooks.isEmpty)
+    }
+
     @Test func `the check command warns if the host lacks something that SGLang needs`() throws {
         let configuration = try parse(Self.smallest + "host_root: /tmp\n")
         let found = configuration.check(on: OwnNodeTests.host).warnings.map(\.description)
@@ -433,7 +449,7 @@ import YAML
         let configuration = try parse(text)
         #expect(configuration.nodes.count == 4)
         // The lines that are commented out are valid too. An alternative follows the line that it replaces.
-        let alternatives = ["# profile_file", "# engine: {", "# api_key_file"]
+        let alternatives = ["# profile_file", "# engine: {", "# api_key_file", "# notify_file"]
         let everything = text.split(separator: "\n").compactMap { line -> String? in
             let isField = line.firstMatch(of: /^# {1,11}[a-zA-Z_-]+:( |$)/) != nil
             if alternatives.contains(where: line.hasPrefix) { return nil }

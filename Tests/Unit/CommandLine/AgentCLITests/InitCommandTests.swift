@@ -150,7 +150,7 @@ private let fourPrefills = "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms"
         try Files.replace("\(directory.path)/.gitignore", with: Array("*.log".utf8))
         _ = write()
         #expect(try Files.text(file).contains("firewall: apply"))
-        #expect(try Files.text("\(directory.path)/.gitignore") == "*.log\n/api-key\n/secret\n/*.key\n")
+        #expect(try Files.text("\(directory.path)/.gitignore") == "*.log\n/api-key\n/secret\n/webhooks.yaml\n/*.key\n")
     }
 
     @Test func `an existing file stays`() throws {
