@@ -206,7 +206,7 @@ public final class Agent {
         case .launch(let shard, let spec, let engine):
             shards.launch(
                 shard, preparer.withKeys(spec), engine, base: preparer.handOver(spec, engine),
-                compileCache: loads.launches(shard, engine))
+                compileCache: loads.launches(shard, engine, toolchain: questions.examiner.toolchain))
         case .stop(let shard, let grace): shards.stop(shard, grace: grace)
         case .forget(let shard):
             preparer.cancel(shard)

@@ -18,15 +18,18 @@ public struct StartHistory: JSONInlined, Hashable, Sendable {
 
     public init() {}
 
-    /// Records a launch. It keeps the compile cache unless the start before it may have damaged that.
-    public mutating func launched(_ shard: ShardID, in state: ReplicatedState, at time: WallTime) {
+    /// Records a launch. It keeps the compile cache unless the start before it may have damaged that. `toolchain`
+    /// names the versions of all else that compiles.
+    public mutating func launched(
+        _ shard: ShardID, toolchain: [String] = [], in state: ReplicatedState, at time: WallTime
+    ) {
         settle(in: state, at: time)
         if let last = starts.last, last.shard == shard, last.end == nil { return }
         let instance = state.instance(shard.id)
-        let key = [
-            instance?.revision.description, shard.group.role?.rawValue,
-            instance?.sglang?.description,
-        ].compactMap { $0 }.joined(separator: " ")
+        let engine: [String?] = [
+            instance?.revision.description, shard.group.role?.rawValue, instance?.sglang?.description,
+        ]
+        let key: String = (engine.compactMap { $0 } + toolchain).joined(separator: " ")
         // A start without a known end counts as failed, because it may have left a partial cache.
         let lastOutcome = starts.last?.end?.outcome ?? .failed
         if key != cacheKey || lastOutcome == .failed {

@@ -30,11 +30,11 @@ private func second(_ number: Int64) -> WallTime { WallTime(millisecondsSinceEpo
     }
 
     /// - Returns: the name of the compile cache.
-    @discardableResult private mutating func launch(sglang: String = "0.5.18") -> String {
+    @discardableResult private mutating func launch(sglang: String = "0.5.18", cann: String = "8.5.0") -> String {
         generation = generation.next
         log.commit { [group] in $0.launch(group, sglang: Version(sglang), $1) }
         #expect(log.applied.state.current(of: group.name)?.id == shard.id)
-        history.launched(shard, in: log.applied.state, at: second(Int64(generation.value)))
+        history.launched(shard, toolchain: [cann], in: log.applied.state, at: second(Int64(generation.value)))
         return history.cache
     }
 
@@ -57,10 +57,11 @@ private func second(_ number: Int64) -> WallTime { WallTime(millisecondsSinceEpo
         #expect(history.starts.map(\.end?.outcome) == [outcome, nil])
     }
 
-    @Test mutating func `another SGLang gets another compile cache`() {
+    @Test(arguments: [("0.5.19", "8.5.0"), ("0.5.18", "9.0.0")])
+    mutating func `another SGLang or CANN gets another compile cache`(sglang: String, cann: String) {
         let first = launch()
         end(.restarted, afterServing: true)
-        #expect(launch(sglang: "0.5.19") != first)
+        #expect(launch(sglang: sglang, cann: cann) != first)
     }
 
     @Test mutating func `the last start that served outlasts failed ones`() {

@@ -170,6 +170,14 @@ public final class NodeExaminer {
         return [found?.software, found?.image?.value?.id, found?.weights.value?.files]
     }
 
+    /// What compiles for the NPUs, according to the last inventory. The launch gate takes one before each launch.
+    var toolchain: [String] {
+        guard let found: NodeInventory = collector.latest else { return [] }
+        let packages: [String?] = ["torch", "torch_npu", "sgl-kernel-npu", "triton-ascend"].map(found.software.package)
+        let cann: CANNInstallation? = found.software.cann.first
+        return (packages + [cann?.version.value, cann?.innerVersion, found.image?.value?.id]).compactMap { $0 }
+    }
+
     /// Reads only the dies and the kernel.
     func takeBriefInventory(completion: @escaping (NodeInventory) -> Void) {
         collector.collect(InventoryRequest(scope: .dies), completion: completion)

@@ -48,9 +48,9 @@ final class LoadKeeper {
 
     /// Records a launch.
     /// - Returns: the name of its compile cache. Nil unless the agent starts SGLang itself.
-    func launches(_ shard: ShardID, _ engine: EngineKind) -> String? {
+    func launches(_ shard: ShardID, _ engine: EngineKind, toolchain: [String]) -> String? {
         guard shard.group.role?.isEngine == true else { return nil }
-        history.launched(shard, in: driver.machine.state, at: driver.loop.wallTime)
+        history.launched(shard, toolchain: toolchain, in: driver.machine.state, at: driver.loop.wallTime)
         update()
         // Groups may share a node, and the other engine uses its cache.
         let engines = driver.machine.state.running.filter {
