@@ -106,9 +106,9 @@ extension Deployment {
             }
     }
 
-    /// The published profile with the name, the groups and the entry of this deployment.
+    /// The published profile with the name, the parsers, the groups and the entry of this deployment.
     private var published: Profile? {
-        (try? ProfileCatalog.profile(named: profile.name)).map { withEntry($0).scaled(to: counts) }
+        Self.published(profile.name, hasParsers: profile.hasGLMParsers).map { withEntry($0).scaled(to: counts) }
     }
 
     private var counts: [Role: Int] {

@@ -35,7 +35,7 @@ import YAML
     }
 
     @Test func `a change to another profile names its overrides`() throws {
-        let other = "profile: glm-5.1-w4a8-2p1d-48p-in128k-out1k-prefix90-50ms\nmodel_path: /w\nparsers: profile\n"
+        let other = "profile: glm-5.1-w4a8-2p1d-48p-in128k-out1k-prefix90-50ms\nmodel_path: /w\n"
         let changes = try read(other + "overrides: {environment: {RISKY: '1'}}").deployment
             .changes(from: read(Self.smallest).deployment).map(\.setting)
         #expect(changes.first == "profile" && changes.contains { $0.hasSuffix(".RISKY") }, "\(changes)")
