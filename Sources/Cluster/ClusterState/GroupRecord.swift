@@ -14,6 +14,8 @@ public struct GroupRecord: Hashable, Sendable {
     public var lastEnd: EndReason?
     /// Whether the group has stopped getting requests for an order, so that a new instance must pass a test first.
     public var needsTest = false
+    /// Whether it has given wrong text since it last got requests. Only a passed test then admits a generation.
+    public var gaveWrongText: Bool = false
     public var isStoppedByOperator = false
     /// Whether no launch follows until an operator acts or a node comes. See ``RestartRule``.
     public var isGivenUp = false

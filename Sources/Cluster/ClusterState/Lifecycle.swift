@@ -50,7 +50,8 @@ extension ReplicatedState {
     private func isUntestedEngine(_ group: Assignment, _ record: GroupRecord) -> Bool {
         guard group.role.isEngine else { return false }
         let isAddedGroup = record.generation == .none && provenRevision > 0
-        return record.needsTest || differsFromProven(group) || isAddedGroup || servingPredecessor(of: group.name) != nil
+        if record.needsTest || record.gaveWrongText { return true }
+        return differsFromProven(group) || isAddedGroup || servingPredecessor(of: group.name) != nil
     }
 
     /// Takes over a generation whose launch was lost with disks. Without an assignment, the generation ends.
@@ -134,6 +135,7 @@ extension ReplicatedState {
         let isService = instance(id).map(awaitsFirstAnswer) == false
         update(id.group) {
             $0.needsTest = false
+            $0.gaveWrongText = false
             if isService { $0.ends.noteService() }
         }
         note(stamp, .admitted(id))
@@ -142,8 +144,7 @@ extension ReplicatedState {
     /// An instance has failed its tests, and gets no requests until `admit`.
     mutating func eject(_ id: InstanceID, _ finding: CanaryFinding, _ stamp: Stamp) {
         update(id) { $0.enter(.ejected(finding), stamp) }
-        // The next generation may give the same text.
-        if finding.symptom.isWrongText, instance(id)?.isCurrent == true { update(id.group) { $0.needsTest = true } }
+        if finding.symptom.isWrongText, instance(id)?.isCurrent == true { update(id.group) { $0.gaveWrongText = true } }
         note(stamp, .ejected(id, finding))
     }
 
@@ -205,6 +206,7 @@ extension ReplicatedState {
             $0.generation = old.generation
             $0.lastEnd = nil
             $0.needsTest = false
+            $0.gaveWrongText = old.isEjectedForWrongText
         }
         restartHistory.withdraw(old.name, since: old.generation)
         note(stamp, .reinstated(old.id))

@@ -20,9 +20,9 @@ extension ReplicatedState {
         }
     }
 
-    /// The nodes that run an engine, and whose addresses are not known.
-    public var enginesWithUnknownAddresses: [NodeID] {
-        let hosts: [NodeID] = running.filter(\.role.isEngine).flatMap(\.nodes).uniqued
+    /// The nodes that run a shard, and whose addresses are not known.
+    public var hostsWithUnknownAddresses: [NodeID] {
+        let hosts: [NodeID] = running.flatMap(\.nodes).uniqued
         return hosts.filter { node in roster.contains(node) && !addresses.contains { $0.node == node } }.sorted()
     }
 }

@@ -114,7 +114,7 @@ final class Firewall {
         guard mode == .apply else { return completion(rules) }
         guard hasCaughtUp else { return restore(rules, completion: completion) }
         // The first rules could cut the connections of a group that already runs.
-        let unknown: [NodeID] = table.isRecorded ? [] : driver.machine.state.enginesWithUnknownAddresses
+        let unknown: [NodeID] = table.isRecorded ? [] : driver.machine.state.hostsWithUnknownAddresses
         guard unknown.isEmpty else {
             report(.awaitsAddresses(unknown))
             return completion(rules)

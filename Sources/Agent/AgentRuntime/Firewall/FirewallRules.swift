@@ -101,9 +101,10 @@ extension FirewallRules {
             let stays = state.plan?.groups.contains { $0.launchHash == group.launchHash } == true
             let routers = (stays ? state.deployment?.profile ?? profile : profile).groups(of: .router)
             // Without a router, only the firewall can keep clients from wrong text.
+            let mayBeWrong: Bool =
+                instance.isEjectedForWrongText || !instance.takesTraffic && state.record(of: group.name).gaveWrongText
             let isService =
-                group.role == .router
-                || group.role == .mixed && rank == .master && routers == 0 && !instance.isEjectedForWrongText
+                group.role == .router || group.role == .mixed && rank == .master && routers == 0 && !mayBeWrong
             guard instance.isRunning else {
                 if isService { ending.append(group.http.port) }
                 continue

@@ -16,7 +16,7 @@ extension GroupRecord: CBORRecord {
         output.record(
             name, generation, lastGeneration, lastEnd, needsTest, isStoppedByOperator, isGivenUp,
             failures, FormerSeries(ends), lastFailure, restarts, lastLoad, formerCluster, harmlessErrors,
-            wasDown, 0, ends)
+            wasDown, 0, ends, gaveWrongText)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -44,6 +44,7 @@ extension GroupRecord: CBORRecord {
         } else {
             ends = try fields.next()
         }
+        gaveWrongText = try fields.isAtEnd ? false : fields.next()
     }
 }
 

@@ -101,8 +101,9 @@ struct HealthRules: Rules {
         for instance in supervised where instance.role.isEngine {
             let mustLeave: Bool = instance.isRetired && state.pause == nil
             if mustLeave, instance.isEjectedForWrongText { return next.withdraw(instance.id, stamp) }
-            guard instance.takesTraffic, let finding: CanaryFinding = seen[instance].verdict.wrongText else { continue }
-            return next.eject(instance.id, finding, stamp)
+            guard let finding: CanaryFinding = seen[instance].verdict.wrongText else { continue }
+            if instance.takesTraffic { return next.eject(instance.id, finding, stamp) }
+            if instance.isCurrent { next.update(instance.name) { $0.gaveWrongText = true } }
         }
         // A router with fixed workers drops one only by a restart, and it cannot start without a group of each role.
         guard !state.isServing else { return }

@@ -263,7 +263,10 @@ struct Rollout: Rules {
         let needsTest = answersRequests && hasTests
         let ready = state.current.filter { new in
             guard new.stage == .testing, state.change(of: new) == nil else { return false }
-            guard needsTest else { return seen[new].verdict.wrongText == nil && !awaitsFirstResult(new) }
+            let awaitsRightText: Bool = state.record(of: new.name).gaveWrongText && timing.canaryInterval != nil
+            guard needsTest || awaitsRightText else {
+                return seen[new].verdict.wrongText == nil && !awaitsFirstResult(new)
+            }
             return seen[new].verdict.tests == .healthy
         }
         let compatible = ready.filter { new in workers.allSatisfy { state.canPair(new, $0) } }

@@ -2,10 +2,13 @@
 
 import Ascend
 import Base
-import ClusterState
+import Planning
+import Profiles
+import Supervision
 import Testing
 
 @testable import AgentRuntime
+@testable import ClusterState
 
 @Suite struct FirewallRulesTests {
     private func ports(_ text: String) throws -> PortSet { PortSet(try PortRange.list(text)) }
@@ -33,6 +36,52 @@ import Testing
         #expect(rules.lines == expected)
         #expect(rules.spared.description == "22222")
         #expect(rules.internalPorts.description == "5000-5006,7000,40001")
+    }
+
+    private let stamp = Stamp(WallTime(millisecondsSinceEpoch: 0))
+    private let nodes = (1...2).map { ConfiguredNode(node: NodeID("n\($0)"), address: "10.0.0.\($0)") }
+
+    /// A mixed group without a router serves.
+    private func serving() throws -> (ReplicatedState, Assignment) {
+        let profile = try ProfileCatalog.profile(named: AgentConfigurationTests.profile)
+        let plan = try profile.plan(on: nodes.map { $0.candidate() })
+        var state = ReplicatedState()
+        state.initializeRoster(nodes)
+        state.seed(Deployment(profile: profile, modelPath: "/w", engine: .sglang), from: nodes[0].node, stamp)
+        state.launch(plan.groups[0], stamp)
+        state.loaded(state.instances[0].id, stamp)
+        return (state, plan.groups[0])
+    }
+
+    @Test func `without a router, the port of the engine closes from wrong text until a test passes`() throws {
+        var (state, group) = try serving()
+        func isOpen() -> Bool {
+            var rules = FirewallRules()
+            rules.follow(state, members: nodes, on: group.nodes[0])
+            return !rules.service.isEmpty
+        }
+        #expect(isOpen())
+        let finding = CanaryFinding(route: [group.name], .wrongText("!", expected: ["a"]), .alone, since: stamp.wall)
+        state.eject(state.instances[0].id, finding, stamp)
+        #expect(!isOpen())
+        state.end(state.instances[0].id, EndCause(.restarted), stamp)
+        #expect(!isOpen())
+        state.launch(group, stamp)
+        state.loaded(state.instances[0].id, stamp)
+        #expect(!isOpen())
+        state.admit(state.instances[0].id, stamp)
+        #expect(isOpen())
+    }
+
+    @Test func `the first rules wait for all addresses of the nodes that serve`() throws {
+        var (state, _) = try serving()
+        state.recordAddresses { $0 == nodes[0].node ? ["10.1.0.1"] : nil }
+        #expect(state.hostsWithUnknownAddresses == [nodes[1].node])
+        state.recordAddresses { $0 == nodes[1].node ? [] : nil }
+        #expect(state.hostsWithUnknownAddresses == [])
+        var rules = FirewallRules()
+        rules.follow(state, members: nodes, on: nodes[1].node)
+        #expect(rules.nodes.map(\.text) == ["10.0.0.1", "10.0.0.2", "10.1.0.1"])
     }
 
     @Test func `an address is let in only when it is agreed, and its node has joined`() {

@@ -36,7 +36,7 @@ import WireProtocol
     @Test func `a row of 2.1.0 keeps its failures, and loses a load that no engine needs`() throws {
         var record = Sample.failedGroup
         record.lastLoad = .seconds(28_817)
-        let old = try GroupRecord(decoding: withoutLastElement(record.encoded))
+        let old = try GroupRecord(decoding: withoutLastElement(withoutLastElement(record.encoded)))
         #expect(old.failures == 1 && old.lastLoad == .seconds(900))
     }
 

@@ -247,6 +247,7 @@ extension Sample {
         var record = GroupRecord(name: decode.name)
         (record.generation, record.lastGeneration, record.lastEnd) = (generation, generation.next, failure.reason)
         (record.needsTest, record.isGivenUp, record.restarts) = (true, true, 2)
+        record.gaveWrongText = true
         var end = End(.failure, revision: 1, at: LogTime(stored: time))
         end.evidence = NodeEvidence(diagnosedFailure, on: decode.nodes, isStart: true, at: end.time)
         record.ends.add(end)
