@@ -1,8 +1,7 @@
-"""`glm-agent upgrade` from an old release and back, on a cluster that this release has installed.
+"""`glm-agent upgrade` from the previous release and back, on a cluster that this release has installed.
 
 The nodes have a real systemd and sshd. They run 1P1D with two real routers behind a floating address.
-GLM_OLD_AGENT names the old program. `RandomWeights` and `WayBack` need 2.0.0, and `Trial` needs 2.2.0.
-`Tests/run upgrade` runs these tests.
+GLM_OLD_AGENT names the old program. `Tests/run upgrade` runs these tests.
 """
 
 import concurrent.futures
@@ -15,6 +14,7 @@ import subprocess
 import sys
 import tarfile
 import threading
+import time
 
 from lab import PROGRAM, ROOT, Client, Cluster, Loopback, ask, chat, wait_for, write
 from lab.engines import Rehearsal
@@ -24,6 +24,8 @@ from lab.systemd import NodesTest, main
 
 OLD, NEW = pathlib.Path(os.environ["GLM_OLD_AGENT"]).resolve(), PROGRAM
 URL = f"http://{ADDRESS}:{PORT}"
+KEY = "key-for-the-test-of-the-upgrade"
+WITH_KEY = {"Authorization": f"Bearer {KEY}"}
 SOCKET = "/run/glm-agent/agent.sock"
 TIMING = {"return_hold": "10s", "settle_after": "10s", "backoff_initial": "1s", "canary_interval": "3s"}
 
@@ -55,7 +57,8 @@ class OldCluster(NodesTest):
             "cluster": "test", "nodes": [{"name": node.name, "address": node.address} for node in cls.nodes],
             "secret_file": "/etc/glm-agent/secret", "model_path": engine.weights, "engine": "sglang",
             "endpoint": f"{ADDRESS}:{PORT}", "launch_gate": "off", "host_tuning": "off", "timing": TIMING,
-            "overrides": site.settings["overrides"]}
+            "overrides": site.settings["overrides"], "api_key_file": "api-key", "parsers": "profile"}
+        write(cls.directory / "api-key", KEY, 0o600)
 
     def setUp(self):
         self.present = list(self.nodes)
@@ -65,9 +68,9 @@ class OldCluster(NodesTest):
     # Orders and faults
 
     def apply(self, program, *options, code=0, **settings):
-        lines = [f"{name}: {json.dumps(value)}\n" for name, value in (self.settings | settings).items()]
+        lines = [f"{name}: {json.dumps(value)}\n" for name, value in (self.settings | settings).items() if value]
         self.write("agent.yaml", "".join(lines))
-        self.glm("apply", "-y", "--timeout", "2m", *options, "agent.yaml", program=program, code=code)
+        return self.glm("apply", "-y", "--timeout", "2m", *options, "agent.yaml", program=program, code=code)
 
     def overrides(self, **environment):
         return {"environment": self.settings["overrides"]["environment"] | environment}
@@ -124,6 +127,11 @@ class OldCluster(NodesTest):
         ranks = [rank for group in status["groups"] for rank in group["ranks"]]
         return [(shard["node"], shard["pid"]) for shard in ranks + status["routers"]]
 
+    def await_closed_ports(self, are_closed=True):
+        urls = [group["url"] for group in self.status()["groups"] if group["role"] != "store"]
+        wait_for("the firewall", lambda: all((ask(f"{url}/health")[0] is None) == are_closed for url in urls),
+                 details=self.screens)
+
     def await_service(self, roles=("prefill", "decode")):
         """Waits until each agent says that these roles serve, and until a client gets the right answer."""
         def is_ready(status):
@@ -132,7 +140,7 @@ class OldCluster(NodesTest):
 
         wait_for(f"the roles {roles}", lambda: all(is_ready(self.status(node)) for node in self.present), 180, 1,
                  details=self.screens)
-        self.assertIsNone(chat(URL, self.questions[0]).error)
+        self.assertIsNone(chat(URL, self.questions[0], headers=WITH_KEY).error)
 
     def false_claims(self, is_over):
         """What the agents say against a cluster that serves, and whose nodes have the same file."""
@@ -153,7 +161,7 @@ class OldCluster(NodesTest):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             claims = pool.submit(self.false_claims, is_over)
             try:
-                with Client(URL, self.questions, pause=1) as client:
+                with Client(URL, self.questions, pause=1, headers=WITH_KEY) as client:
                     yield
             finally:
                 is_over.set()
@@ -193,19 +201,27 @@ class Serving(OldCluster):
             for program in NEW, OLD:
                 self.upgrade(program)
                 self.assert_apply_restarts_no_agent(program)
+                self.await_closed_ports(program == NEW)
+
+
+class Keyless(OldCluster):
+    def setUp(self):
+        self.settings = self.settings | {"api_key_file": None, "parsers": None}
+        super().setUp()
+
+    def test_it_serves_and_repairs_as_before_until_a_file_makes_a_choice(self):
+        with self.unnoticed():
+            self.upgrade(NEW)
+            self.await_closed_ports()
+            self.assertIn("api_key_file: none", self.apply(NEW, code=2))
+        self.assert_crash_costs_one_load("decode-0")
+        self.assertIsNone(chat(URL, self.questions[0]).error)
+        with self.unnoticed():
+            self.apply(NEW, api_key_file="none", parsers="profile")
+        self.assertIn("--tool-call-parser", self.apply(NEW, "--dry-run", api_key_file="none"))
 
 
 class Mixed(OldCluster):
-    def assert_an_old_leader_is_not_said_to_pause(self, new, old):
-        self.assertIn("knows no pause", new.sh("! glm-agent pause 2>&1"))
-        self.lead(new)
-        new.sh("glm-agent pause")
-        self.lead(old)
-        wait_for("the note", lambda: "the pause has no effect" in str(self.status(new)["notes"]), 20)
-        self.assertIsNone(self.status(new).get("pause"))
-        self.lead(new)
-        new.sh("glm-agent resume")
-
     def test_a_leader_of_each_version_repairs_a_crash(self):
         new, old = self.nodes[:2]
         self.lead(old)
@@ -215,12 +231,8 @@ class Mixed(OldCluster):
         # Until the next release, the program has the version of the last one.
         versions = {node.sh("glm-agent --version").split()[1] for node in (old, new)}
         self.assertEqual("Let `glm-agent upgrade` finish" in str(self.status(new)["notes"]), len(versions) > 1)
-        if "2.0.0" in old.sh("glm-agent --version"):
-            self.assert_an_old_leader_is_not_said_to_pause(new, old)
         for leader in old, new:
             self.lead(leader)
-            # With an old leader, `apply` ends before the trial. A crash in the trial would take the change back.
-            wait_for("the end of the trial", lambda: not self.status(new).get("trial"), seconds=400)
             for group in "decode-0", "prefill-0":
                 self.assert_crash_costs_one_load(group)
             self.apply(NEW, overrides=self.overrides(GLM_REHEARSAL_LOAD_SECONDS=1 if leader is old else 3))
@@ -252,7 +264,7 @@ class Trial(OldCluster):
         self.await_service(["mixed"])
 
     def test_a_trial_goes_on_through_the_upgrade_and_the_way_back(self):
-        self.begin_change(OLD, predecessors=0)
+        self.begin_change(OLD, predecessors=1)
         with self.unnoticed(["mixed"]):
             self.upgrade(NEW)
         self.assertEqual(self.status()["trial"]["groups"], ["mixed-0"])
@@ -264,7 +276,7 @@ class Trial(OldCluster):
         self.begin_change(NEW, predecessors=1)
         with self.unnoticed(["mixed"]):
             self.upgrade(OLD)
-            self.await_predecessors([])
+            self.await_predecessors(["finishing"])
 
 
 class Fallback(OldCluster):
@@ -279,70 +291,48 @@ class Fallback(OldCluster):
             self.assert_apply_restarts_no_agent(NEW)
 
 
-class NewSettings(OldCluster):
-    def test_the_way_back_needs_a_file_without_them_and_restarts_no_engine(self):
-        limits = {"patience_limit": "1m", "load_wait_limit": "10m", "return_limit": "3h"}
-        with self.unnoticed():
-            self.upgrade(NEW)
-            self.apply(NEW, timing=TIMING | limits)
-            self.assert_way_back_is_refused(*limits)
-            self.apply(NEW, "--step-back")
-            self.glm("upgrade", "-y", self.old_archive(), says=["node-4: done"])
-            self.assert_apply_restarts_no_agent(OLD)
-
-
 class RandomWeights(OldCluster):
-    """2.0.0 calls such a model ready. The new version needs a setting for that, which 2.0.0 refuses."""
-
     def setUp(self):
         self.settings = self.settings | {"overrides": self.overrides(GLM_REHEARSAL_FAULT="nonsense")}
         self.questions = [question._replace(answer=None) for question in self.questions]
-        super().setUp()
+        self.apply(OLD, "--no-wait")
+        self.present = list(self.nodes)
+        wait_for("unverified weights", lambda: self.status().get("unverified"), details=self.screens)
+        wait_for("an answer", lambda: not chat(URL, self.questions[0], headers=WITH_KEY).error)
 
-    def test_the_steps_of_the_guide_restart_no_engine(self):
+    def test_unverified_weights_that_already_serve_keep_their_requests(self):
         before = self.processes()
-        without_tests = TIMING | {"canary_interval": "off"}
-        self.apply(NEW, timing=without_tests)
-        self.upgrade(NEW)
-        self.apply(NEW, "--step-back", random_weights=True)
-        self.await_service()
-        self.apply(NEW, "--step-back", timing=without_tests)
-        self.upgrade(OLD)
-        self.apply(OLD)
-        self.await_service()
-        self.assertEqual(self.processes(), before)
+        with Client(URL, self.questions, pause=1, headers=WITH_KEY) as client:
+            self.upgrade(NEW)
+            time.sleep(40)
+        self.assertEqual((client.errors(), self.processes()), ([], before))
 
 
 class WayBack(OldCluster):
     def events(self):
         return [json.loads(line)["sequence"] for line in self.nodes[0].sh("glm-agent events --json").splitlines()]
 
-    def test_the_old_version_refuses_new_settings_and_continues_from_the_state_of_the_new_one(self):
-        first = self.nodes[0]
+    def test_the_steps_of_the_changelog_keep_the_state_the_firewall_and_the_parsers(self):
         self.upgrade(NEW)
-        self.apply(NEW, cluster_id="a1b2c3", fallback_return="manual")
-        self.assert_way_back_is_refused("cluster_id", "fallback_return")
-        self.everywhere("sed -i /^cluster_id:/d /etc/glm-agent/agent.yaml")
-        self.apply(NEW, "--step-back")
+        self.write("webhooks.yaml", "- url: http://127.0.0.1:9/PRIVATE\n  events: [leaderless]\n")
+        self.assertNotIn("PRIVATE", self.apply(NEW, parsers=None, notify_file="webhooks.yaml"))
+        self.assertEqual(self.everywhere("stat -c %a /etc/glm-agent/webhooks.yaml"), self.everywhere("echo 600"))
+        self.assertIn("notify_file[0]", self.nodes[0].sh("! glm-agent notify 2>&1"))
+        self.assert_way_back_is_refused("notify_file")
 
-        first.sh("glm-agent pause")
-        self.assert_way_back_is_refused("glm-agent resume")
-        first.sh("glm-agent resume")
-        self.apply(NEW, overrides=self.overrides(GLM_REHEARSAL_FAULT="crash-at-start"), code=1)
-        self.assertTrue(self.status()["undone"])
+        self.settings = self.settings | {"firewall": "apply", "parsers": "glm"}
         self.apply(NEW)
-        self.await_service()
-        self.lose_last_node()
-
-        events = self.events()
-        with self.unnoticed(["mixed"]):
-            self.glm("upgrade", "-y", self.old_archive(), nodes="node-1,node-2,node-3", says=["node-3: done"])
-        self.assertEqual(self.events()[:len(events)], events)
-        self.return_last_node()
-        self.upgrade(OLD)
-        # 2.0.0 ends a fallback only for an order.
-        self.apply(OLD)
-        self.await_service()
+        for router in self.status()["routers"]:
+            self.glm("restart", router["name"], "--yes")
+        self.assertEqual(ask(f"{URL}/workers", headers=WITH_KEY)[0], 401)
+        events, loads = self.events(), self.loads()
+        with Client(URL, self.questions, pause=1, headers=WITH_KEY) as client:
+            self.glm("upgrade", "-y", self.old_archive(), says=["node-4: done"])
+            for router in self.status()["routers"]:
+                self.glm("restart", router["name"], "--yes", program=OLD)
+            self.assert_apply_restarts_no_agent(OLD)
+        self.assertEqual((client.errors(), self.loads(), self.events()[:len(events)]), ([], loads, events))
+        self.await_closed_ports()
         self.assert_crash_costs_one_load("decode-0")
 
 
