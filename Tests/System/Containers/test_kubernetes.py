@@ -50,7 +50,7 @@ class Manifest(unittest.TestCase):
     def configure(cls, load_seconds):
         write(OPERATOR / "agent.yaml", json.dumps({
             "cluster": "test", "secret_file": "secret", "model_path": "/data/glm-5.1", "preflight": "off",
-            "profile": "glm-5.1-w4a8-16p-in3k5-out1k5-50ms",
+            "profile": "glm-5.1-w4a8-16p-in3k5-out1k5-50ms", "api_key_file": "none",
             "nodes": cls.kubectl.settings["nodes"],
             "overrides": {"environment": {"GLM_REHEARSAL_LOAD_SECONDS": load_seconds}}}))
 

@@ -56,6 +56,7 @@ class UnderSystemd(NodesTest):
         options += [f"--ulimit={limit}" for limit in LIMITS]
         settings = {
             "cluster": "test", "secret_file": "secret", "host_root": "/data/root", "model_path": "/data/glm-5.1",
+            "api_key_file": "none",
             "preflight": "off",  # The SGLang of the image has no parser.
             "profile": "glm-5.1-w4a8-16p-in3k5-out1k5-50ms", "nodes": [node.address for node in self.nodes],
             "engine": {"image": IMAGE, "docker_options": options + [f"--device=/dev/null:/dev/{n}" for n in devices]}}

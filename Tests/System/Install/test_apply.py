@@ -277,16 +277,16 @@ class Patches(Cluster):
 class LateKey(Cluster):
     def test_no_order_removes_a_key_that_came_later_but_the_file_does(self):
         self.init("--endpoint", "198.18.0.100")
-        self.edit("api_key_file:", "# api_key_file:")
+        self.edit("api_key_file: api-key", "api_key_file: none")
         self.apply()
-        self.edit("# api_key_file:", "api_key_file:")
+        self.edit("api_key_file: none", "api_key_file: api-key")
         broken = self.read("agent.yaml").replace("0.05}", "0.05, GLM_REHEARSAL_FAULT: 'crash-after:0'}")
         self.glm("apply", self.write("broken.yaml", broken), "-y", code=1, says=["is rolled back"])
         wait_for("the key after the rollback", lambda: "status 401" in (chat(URL).error or ""))
         self.apply()
         self.glm("apply", "--revision", "1", "-y", code=1, says=["removes or changes the `--api-key`"])
         self.assertIn("status 401", chat(URL).error)
-        self.edit("api_key_file:", "# api_key_file:")
+        self.edit("api_key_file: api-key", "api_key_file: none")
         self.apply("--step-back", "--restore-access", says=["the routers no longer demand a key"])
         self.assertIsNone(chat(URL).error)
 
@@ -379,7 +379,7 @@ class BesideScripts(Cluster):
         self.assertNotIn("End it when", self.apply(code=3, says=[*obstacles, "cannot be imported", "Let it run"]))
 
         self.pretend(self.HELD, self.nodes[2:])
-        self.write("agent.yaml", re.sub("(?m)^api_key_file:.*", "", self.read("agent.yaml")))
+        self.write("agent.yaml", re.sub("(?m)^api_key_file:.*", "api_key_file: none", self.read("agent.yaml")))
         self.assertNotIn("--api-key", self.apply("--no-wait", says=["Let it run"]).rpartition("examining")[2])
         self.append("preflight: off")
         self.apply("--timeout", "5s", code=8, says=["End it when you are ready"])

@@ -24,6 +24,7 @@ nodes:
 secret_file: {SECRET}
 profile_file: profile.yaml
 model_path: /data/model
+api_key_file: none
 engine: rehearsal
 http_listen: "off"
 """

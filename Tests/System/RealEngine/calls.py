@@ -146,7 +146,7 @@ def gateway_column(service):
     expect("the key of the cluster at the gateway", status(KEY), 401)
     expect("a call that manages the gateway", status(TEAM_KEY, "/model/info"), 403)
     found = column("through the gateway", calls(TEAM_KEY))
-    write(home / "team-keys", "")
+    write(home / "team-keys", f"#coders {TEAM_KEY}\n")
     expect("a key that was taken away", status(TEAM_KEY), 401)
     gateway.terminate()
     return found

@@ -49,6 +49,21 @@ import WireProtocol
         #expect(bench.agent.asked == ["a", "b"].map { .propose(.cordon(NodeID($0), .drain)) })
     }
 
+    @Test func `a deployment without a key needs the word keyless, unless the cluster has had it`() throws {
+        let bench = try ControlBench()
+        bench.agent.givesUpKey = false
+        let deployment = Deployment(profile: .named("open"), modelPath: "/w", engine: .rehearsal)
+        func apply(_ more: String = "") throws -> HTTPResponse {
+            try bench.send(.post, "/v1/apply", body: #"{"deployment": \#(deployment.json.compact)\#(more)}"#)
+        }
+        let refused = try apply()
+        #expect(refused.status == .badRequest && refused.bodyText.contains("api_key_file: none"))
+        #expect(bench.agent.asked.isEmpty)
+        #expect(try apply(#", "keyless": true"#).status == .ok)
+        bench.agent.state.apply(.apply(deployment), RememberingAgent.stamp)
+        #expect(try apply().status == .ok)
+    }
+
     @Test(arguments: ["/v1/apply", "/v1/diff"], ["{}", #"{"deployment": {}}"#])
     func `an order without a deployment is refused`(path: String, body: String) throws {
         #expect(try ControlBench().send(.post, path, body: body).status == .badRequest)
