@@ -306,8 +306,8 @@ extension RemoteNode {
         let named = text.namedPaths.values.sorted().filter {
             $0.hasPrefix(AgentConfiguration.directory + "/")
         }
-        // An earlier file may have named the key that `init` writes.
-        let formerKey: String = "\(AgentConfiguration.directory)/api-key"
-        return ([defaultConfiguration, ApplyRecord.path] + named + [formerKey] + keys).uniqued
+        // An earlier file may have named the secrets of the guides.
+        let former: [String] = ["api-key", "webhooks.yaml"].map { "\(AgentConfiguration.directory)/\($0)" }
+        return ([defaultConfiguration, ApplyRecord.path] + named + former + keys).uniqued
     }
 }
