@@ -216,8 +216,9 @@ class Keyless(OldCluster):
             self.assertIn("api_key_file: none", self.apply(NEW, code=2))
         self.assert_crash_costs_one_load("decode-0")
         self.assertIsNone(chat(URL, self.questions[0]).error)
-        with self.unnoticed():
-            self.apply(NEW, api_key_file="none", parsers="profile")
+        before = self.processes()
+        self.apply(NEW, api_key_file="none", parsers="profile")
+        self.assertEqual(self.processes(), before)
         self.assertIn("--tool-call-parser", self.apply(NEW, "--dry-run", api_key_file="none"))
 
 
@@ -321,7 +322,7 @@ class WayBack(OldCluster):
         self.assert_way_back_is_refused("notify_file")
 
         self.settings = self.settings | {"firewall": "apply", "parsers": "glm"}
-        self.apply(NEW)
+        self.apply(NEW, "--step-back")
         for router in self.status()["routers"]:
             self.glm("restart", router["name"], "--yes")
         self.assertEqual(ask(f"{URL}/workers", headers=WITH_KEY)[0], 401)
@@ -334,6 +335,8 @@ class WayBack(OldCluster):
         self.assertEqual((client.errors(), self.loads(), self.events()[:len(events)]), ([], loads, events))
         self.await_closed_ports()
         self.assert_crash_costs_one_load("decode-0")
+        self.glm("uninstall", "-y")
+        self.assertEqual(self.everywhere("ls /etc/glm-agent 2>/dev/null || true"), [""] * 4)
 
 
 if __name__ == "__main__":
