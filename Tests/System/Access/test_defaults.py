@@ -14,8 +14,8 @@ WITH_KEY = {"Authorization": f"Bearer {KEY}"}
 
 
 class Defaults(unittest.TestCase):
-    def service(self, layout="mixed", **settings):
-        service = self.enterContext(Service(Rehearsal(load_seconds=1), layout, firewall_trusted=None))
+    def service(self, layout="mixed", router="sglang_router", **settings):
+        service = self.enterContext(Service(Rehearsal(router, load_seconds=1), layout, firewall_trusted=None))
         service.settings |= {"api_key_file": str(write(service.directory / "api-key", KEY, 0o600))} | settings
         return service
 
@@ -77,6 +77,25 @@ class Defaults(unittest.TestCase):
         service.glm("apply", service[1].configure(service.directory / "new.yaml", random_weights=True), "--yes")
         wait_for("an answer", lambda: not chat(service.url, headers=WITH_KEY).error)
         self.assertEqual(len(service.loads()), 2)
+
+    def test_a_router_with_fixed_workers_ends_while_its_last_group_gives_wrong_text(self):
+        service = self.service(router="sgl-router", api_key_file="none")
+        service.form()
+        question = service.engine.question(6, 4)
+        self.assertIsNone(chat(service.url, question).error)
+        with service.network.at(1):
+            self.assertEqual(ask(f"{service.group('mixed-0')['url']}/rehearsal/fault", {"fault": "nonsense"})[0], 200)
+        wait_for("no router", lambda: ask(f"{service.url}/health")[0] is None)
+        self.assertEqual(len(service.loads()), 1)
+        wait_for("the repair", lambda: not chat(service.url, question).error, 240)
+
+    def test_a_router_that_is_too_old_for_an_admin_key_serves_and_is_named(self):
+        service = self.service()
+        write(service.directory / "wheels/sglang_router-0.3.0.dist-info/METADATA",
+              "Name: sglang-router\nVersion: 0.3.0\n")
+        service.form()
+        self.await_words(service, "0.3.1")
+        self.assertEqual(ask(f"{service.url}/workers", headers=WITH_KEY)[0], 200)
 
     def test_the_rendered_scripts_serve_with_the_same_key_after_the_nodes_have_lost_it(self):
         service = self.service("1P1D")

@@ -56,7 +56,8 @@ def make_image_files(home):
     def libraries(program):
         return re.findall(r"(/\S+) \(", run("ldd", program).stdout)
 
-    programs = ["/bin/bash", "/bin/sh", "/usr/bin/env", "/usr/bin/timeout", "/usr/bin/sleep", "/usr/bin/python3"]
+    programs = ["/bin/bash", "/bin/sh", "/usr/bin/env", "/usr/bin/timeout", "/usr/bin/sleep", "/usr/bin/python3",
+                "/usr/sbin/nft"]
     standard = run("/usr/bin/python3", "-c", "import os; print(os.path.dirname(os.__file__))").stdout.strip()
     for directory in ("tmp", "run", "opt/rehearsal"):
         (root / directory).mkdir(parents=True)
