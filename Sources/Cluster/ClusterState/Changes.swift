@@ -67,6 +67,14 @@ extension ReplicatedState {
     /// Whether the engines that take traffic can answer a request.
     public var isServing: Bool { workers.canServe }
 
+    /// Whether nothing serves, and a role without a worker has a group that has given wrong text.
+    var isDownForWrongText: Bool {
+        guard !isServing else { return false }
+        return groups.contains { record in
+            record.gaveWrongText && isWanted(record.name) && !workers.contains { $0.role == record.name.role }
+        }
+    }
+
     /// The instances that take traffic, if they have other roles than the deployment. Otherwise it is empty.
     public var formerLayout: [Instance] {
         let roles = deployment?.profile.roles.map(\.role) ?? []

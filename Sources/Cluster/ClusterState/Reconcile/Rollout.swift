@@ -78,6 +78,10 @@ struct Rollout: Rules {
     /// Whether an instance that must be replaced just ends, because there is nothing to hand over.
     private func endsAtOnce(_ instance: Instance, _ replacement: Replacement) -> Bool {
         guard instance.takesTraffic, instance.role != .store else { return true }
+        // The wrong text of a partner may be its own, and no test of that partner can pass without it.
+        let mayBeCause: Bool =
+            replacement.reason == .restarted || replacement.reason == .deploymentChanged && !instance.hasPassed
+        if instance.role.isEngine, mayBeCause, state.isDownForWrongText { return true }
         switch replacement.reason {
         case .planChanged, .workersChanged: return false
         case .preempted, .decodeRankLimit: return !state.isServing

@@ -47,6 +47,16 @@ import Testing
         expectNoRequests(for: group, in: &world, seconds: 1400)
     }
 
+    @Test func `an operator can restart its partner, although nothing serves`() throws {
+        var (world, group) = try ejected(Self.layouts[0])
+        world.inject(.kill(try #require(world.state.current(of: group)).nodes[0]))
+        world.run(for: .seconds(30))
+        let prefill = try #require(world.state.current(of: Role.prefill.group(0)))
+        world.give(.restart(prefill.name, Strategy()))
+        world.run(for: .seconds(30))
+        #expect(world.state.current(of: prefill.name)?.id != prefill.id, "\(world.story)")
+    }
+
     @Test func `its next generation waits for a partner with which it can be tested`() throws {
         var (world, group) = try ejected(Self.layouts[0])
         let prefill = try #require(world.state.current(of: Role.prefill.group(0)))
