@@ -64,7 +64,7 @@ public struct ProblemsAnswer: Codable, Sendable {
                 problem.sentences += [
                     "No test has ever passed, so the tests restart nothing.",
                     """
-                    What to do: run `glm-agent doctor`, and check the network between the groups. \
+                    What to do: run `glm-agent doctor`, and check the weights and the network between the groups. \
                     `glm-agent logs \(group.name)/0` shows the log.
                     """,
                 ]

@@ -33,7 +33,9 @@ struct ServingGoal: Goal {
                 Pending(subject: "the wanted deployment", state: "does not serve yet; its fallback runs")
             ]
         } else {
-            progress.pending = groups.compactMap { pending($0, status) }
+            // Routers stay without a worker as long as such a group has never answered.
+            let awaitsAnswer: Bool = status.rollout == nil && groups.contains { $0.tests == .failing }
+            progress.pending = groups.filter { !awaitsAnswer || $0.role != .router }.compactMap { pending($0, status) }
         }
         return progress
     }
