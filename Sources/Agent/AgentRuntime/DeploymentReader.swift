@@ -83,8 +83,14 @@ struct DeploymentReader: SettingsReader {
     }
 
     private func keyFile(_ reader: YAMLReader) -> String? {
+        if let word: String = reader.node.scalarText, word != Deployment.noKeyFile,
+            [Deployment.noKeyFile, "off", "no", "false"].contains(word.lowercased())
+        {
+            reader.report("to serve without a key, write `\(Deployment.noKeyFile)`; for a file, write ./\(word)")
+            return nil
+        }
         // The path is a part of the deployment, so it must not depend on the machine that reads the file.
-        parse(reader, "a path without braces, or \(Deployment.noKeyFile)", unless: Deployment.noKeyFile) {
+        return parse(reader, "a path without braces, or \(Deployment.noKeyFile)", unless: Deployment.noKeyFile) {
             $0.isEmpty || $0.contains("{") ? nil : $0.hasPrefix("/") ? $0 : "\(AgentConfiguration.directory)/\($0)"
         }
     }

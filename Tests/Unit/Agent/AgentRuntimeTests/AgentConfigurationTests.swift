@@ -388,6 +388,12 @@ import YAML
         #expect(found.contains { $0.contains("--with-secrets") }, "\(found)")
     }
 
+    @Test(arguments: ["None", "NONE", "off", "no", "false"])
+    func `another word for no key is not taken for the name of a file`(word: String) {
+        let found = complaints(Self.smallest + "api_key_file: \(word)\n")
+        #expect(found.count == 1 && found[0].contains("write `none`"), "\(found)")
+    }
+
     @Test func `webhooks come from a file of their own, which only a node needs`() throws {
         let text = Self.smallest + "notify_file: webhooks.yaml\n"
         func files(_ hooks: String) -> [String: ConfigurationFile] {
