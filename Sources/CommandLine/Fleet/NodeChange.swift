@@ -112,7 +112,10 @@ public struct NodeChange {
         if isTrial, text.formerLine != nil { text.set("\(ConfigurationText.formerField): []") }
         var script: [UInt8] = []
         for (field, path) in text.namedPaths.sorted(by: <) {
-            guard var named = wanted[path] else { continue }
+            guard var named = wanted[path] else {
+                text.set("\(field): \(path.json.compact)")
+                continue
+            }
             let standIn: String = field == "notify_file" ? "[]" : sha256(stage)
             if isTrial, named.isSecret { named = NodeFile(standIn.utf8, mode: named.mode) }
             script += put(named, at: "\(stage)/check\(path)")

@@ -319,6 +319,8 @@ class WayBack(OldCluster):
         self.assertNotIn("PRIVATE", self.apply(NEW, parsers=None, notify_file="webhooks.yaml"))
         self.assertEqual(self.everywhere("stat -c %a /etc/glm-agent/webhooks.yaml"), self.everywhere("echo 600"))
         self.assertIn("notify_file[0]", self.nodes[0].sh("! glm-agent notify 2>&1"))
+        (self.directory / "webhooks.yaml").unlink()
+        self.apply(NEW, "--dry-run", parsers=None, notify_file="webhooks.yaml", firewall="check")
         self.assert_way_back_is_refused("notify_file")
 
         self.settings = self.settings | {"firewall": "apply", "parsers": "glm"}
