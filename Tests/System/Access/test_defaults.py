@@ -78,6 +78,18 @@ class Defaults(unittest.TestCase):
         wait_for("an answer", lambda: not chat(service.url, headers=WITH_KEY).error)
         self.assertEqual(len(service.loads()), 2)
 
+    def test_wrong_text_from_the_start_ends_the_wait_and_a_corrected_file_reloads_both_roles(self):
+        service = self.service("1P1D", timing={"settle_after": "2s"})
+        environment = service.settings["overrides"]["environment"]
+        environment["GLM_REHEARSAL_FAULT"] = "nonsense"
+        service.start()
+        self.await_words(service, "random_weights")
+        self.assertIn("has never answered", service.glm("wait", "ready", "--timeout", "2m", check=False).stderr)
+        del environment["GLM_REHEARSAL_FAULT"]
+        service.glm("apply", service[1].configure(service.directory / "new.yaml"), "--yes", "--timeout", "2m")
+        self.assertIsNone(chat(service.url, headers=WITH_KEY).error)
+        self.assertEqual(len(service.loads()), 4)
+
     def test_a_router_with_fixed_workers_ends_while_its_last_group_gives_wrong_text(self):
         service = self.service(router="sgl-router", api_key_file="none")
         service.form()
@@ -109,6 +121,7 @@ class Defaults(unittest.TestCase):
         for node in service.nodes:
             node.end(signal.SIGTERM)
             run(*node.inside(PROGRAM, "untune", "--config", node.file))
+        self.assertNotIn(".sh", (scripts / ".gitignore").read_text())
         (service.directory / "api-key").unlink()
         for node in service.nodes:
             service.spawn(f"{node}.log", *node.inside("bash", scripts / f"{node}.sh"),

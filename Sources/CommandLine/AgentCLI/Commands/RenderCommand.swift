@@ -169,7 +169,9 @@ private func writeScripts(
     _ rendered: RenderedPlan, of source: DeploymentFile?, into directory: String, _ invocation: Invocation
 ) throws -> ExitCode {
     func file(_ name: String, _ script: RenderedPlan.NodeScript, _ purpose: String) -> ScriptDirectory.File {
-        .init(name: name, text: script.text, isSecret: withoutSecrets(script.text) != script.text, purpose: purpose)
+        // This variable only holds what the script reads from the file of the key.
+        let rest: String = script.text.replacing(#/--api-key "\$api_key"|\napi_key=\$\(/#, with: "")
+        return .init(name: name, text: script.text, isSecret: withoutSecrets(rest) != rest, purpose: purpose)
     }
     var files = rendered.scripts.map { file("\($0.node).sh", $0, "\($0.node)") }
     if let router = rendered.routerScript {
