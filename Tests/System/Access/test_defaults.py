@@ -84,21 +84,22 @@ class Defaults(unittest.TestCase):
         environment["GLM_REHEARSAL_FAULT"] = "nonsense"
         service.start()
         self.await_words(service, "random_weights")
-        self.assertIn("has never answered", service.glm("wait", "ready", "--timeout", "2m", check=False).stderr)
+        self.assertIn("has never answered",
+                      service.glm("apply", service[1].file, "-y", "--timeout", "2m", check=False).stderr)
         del environment["GLM_REHEARSAL_FAULT"]
         service.glm("apply", service[1].configure(service.directory / "new.yaml"), "--yes", "--timeout", "2m")
         self.assertIsNone(chat(service.url, headers=WITH_KEY).error)
         self.assertEqual(len(service.loads()), 4)
 
     def test_a_router_with_fixed_workers_ends_while_its_last_group_gives_wrong_text(self):
-        service = self.service(router="sgl-router", api_key_file="none")
+        service = self.service("1P1D", router="sgl-router", api_key_file="none")
         service.form()
         question = service.engine.question(6, 4)
         self.assertIsNone(chat(service.url, question).error)
         with service.network.at(1):
-            self.assertEqual(ask(f"{service.group('mixed-0')['url']}/rehearsal/fault", {"fault": "nonsense"})[0], 200)
+            self.assertEqual(ask(f"{service.group('decode-0')['url']}/rehearsal/fault", {"fault": "nonsense"})[0], 200)
         wait_for("no router", lambda: ask(f"{service.url}/health")[0] is None)
-        self.assertEqual(len(service.loads()), 1)
+        self.assertEqual(len(service.loads()), 2)
         wait_for("the repair", lambda: not chat(service.url, question).error, 240)
 
     def test_a_router_that_is_too_old_for_an_admin_key_serves_and_is_named(self):
@@ -116,7 +117,8 @@ class Defaults(unittest.TestCase):
         service.form()
         scripts = service.directory / "scripts"
         # The nodes have a newer SGLang than the profile.
-        run(*service[1].inside(PROGRAM, "render", service[1].file, "--interface", "eth0", "--output", scripts))
+        run("env", f"GLM_AGENT_SOCKET={service[1].socket}", PROGRAM, "render", service[1].file, "--interface", "eth0",
+            "--output", scripts)
         service.glm("stop", "--yes")
         for node in service.nodes:
             node.end(signal.SIGTERM)
@@ -128,7 +130,8 @@ class Defaults(unittest.TestCase):
                           env={"PATH": "/usr/sbin:/usr/bin:/bin", "GLM_AGENT_HOST_TUNING": "skip",
                                "GLM_AGENT_GROUP": "script"})
         url = f"http://{service[1].address}:{PORT}"
-        wait_for("an answer", lambda: not chat(url, headers=WITH_KEY).error)
+        wait_for("an answer", lambda: not chat(url, headers=WITH_KEY).error, 40,
+                 details=lambda: "".join(log.read_text()[-2000:] for log in service.directory.glob("node-?.log")))
         self.assertRegex(chat(url).error, "^status 401")
         (scripts / "api-key").unlink()
         self.assertIn("there is no key for clients", run("bash", scripts / "router.sh", check=False).stderr)

@@ -315,6 +315,8 @@ class WayBack(OldCluster):
 
     def test_the_steps_of_the_changelog_keep_the_state_the_firewall_and_the_parsers(self):
         self.upgrade(NEW)
+        self.glm("render", "agent.yaml", "--interface", "eth0", "--output", "scripts")
+        self.assertIn("--cuda-graph-bs-decode", (self.directory / "scripts/node-3.sh").read_text())
         self.write("webhooks.yaml", "- url: http://127.0.0.1:9/PRIVATE\n  events: [leaderless]\n")
         self.assertNotIn("PRIVATE", self.apply(NEW, parsers=None, notify_file="webhooks.yaml"))
         self.assertEqual(self.everywhere("stat -c %a /etc/glm-agent/webhooks.yaml"), self.everywhere("echo 600"))
