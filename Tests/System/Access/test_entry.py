@@ -243,7 +243,8 @@ class Key(EntryTest):
         self.assertEqual([failure(router, key) for key in (None, KEY)], ["status 401", None])
         self.assert_hidden()
         self.cluster.spawn("rehearsed.log", PROGRAM, "rehearsal-engine", "python3", "-m", "sglang_router.launch_router",
-                           "--host", "127.0.0.1", "--port", "8080", "--api-key", KEY)
+                           "--host", "127.0.0.1", "--port", "8080", "--api-key", KEY,
+                           "--control-plane-api-keys", "test:test:admin:another-key")
         wait_for("the rehearsal router", lambda: ask(f"{BALANCER}/liveness")[0])
         self.assertEqual(self.answers(BALANCER), self.answers(router))
 
