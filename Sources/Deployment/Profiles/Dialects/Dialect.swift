@@ -39,7 +39,7 @@ public enum DialectRefusal: Error, Codable, Hashable, Sendable, CustomStringConv
         switch self {
         case .noTranslation("--api-key", let program, let why):
             "\(program) is the only router here, and \(why); install sglang_router, "
-                + "or remove api_key_file (or the router's --api-key) and let a proxy demand the key"
+                + "or write `api_key_file: none` (and no --api-key of the router), and let a proxy demand the key"
         case .noTranslation(let flag, let program, let why):
             "\(program) has no replacement for \(flag): \(why); "
                 + "remove it from the profile, or install an older SGLang"
