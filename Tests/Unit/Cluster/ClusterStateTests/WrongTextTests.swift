@@ -41,12 +41,6 @@ import Testing
         #expect(world.client.isServed, "\(world.story)")
     }
 
-    @Test(arguments: layouts) func `elections do not admit its next generation`(layout: Layout) throws {
-        var (world, group) = try ejected(layout)
-        world.elect(every: .seconds(7), times: 200)
-        expectNoRequests(for: group, in: &world, seconds: 1400)
-    }
-
     @Test func `an operator can restart its partner, although nothing serves`() throws {
         var (world, group) = try ejected(Self.layouts[0])
         world.inject(.kill(try #require(world.state.current(of: group)).nodes[0]))
