@@ -194,7 +194,7 @@ class ServingCluster(NodesTest):
     def test_apply_refuses_a_mistake_and_another_secret(self):
         node, other, before = self.nodes[2], f"{SECRET}-2", self.everywhere(INSTALLED)
         self.glm("apply", "-y", self.write("new.yaml", CONFIGURATION + "peer_prot: 1\n"), code=2,
-                 says=["new.yaml:12:", "peer_port"])
+                 says=["new.yaml:13:", "peer_port"])
         self.temporarily(node, f"echo another >{other}", f"rm {other}")
         output = self.glm("apply", "-y", self.write("new.yaml", CONFIGURATION.replace(SECRET, other)), code=1,
                           says=["the secret is different on node-3"])
