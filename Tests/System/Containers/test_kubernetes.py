@@ -18,6 +18,7 @@ import kubernetes
 from lab import ROOT, Network, chat, output, run, wait_for, write
 from runtimes import HOME, IMAGE, ready_group
 
+KEY = "key-for-the-test-of-the-manifest"
 MANIFEST = "Deploy/Kubernetes/glm-agent.yaml"
 OPERATOR = HOME / "operator"
 PAGE = (ROOT / "Deploy/Guide/containers.md").read_text()
@@ -40,6 +41,7 @@ class Manifest(unittest.TestCase):
         cls.network = cls.kubectl.network
         cls.configure(load_seconds=0.25)
         write(OPERATOR / "secret", os.urandom(32).hex())
+        write(OPERATOR / "api-key", KEY)
         write(OPERATOR / MANIFEST, (ROOT / MANIFEST).read_text().replace("IMAGE", IMAGE))
         commands = re.findall(r"^    kubectl (.*)", PAGE.replace(" node-3 node-4", ""), re.MULTILINE)
         *steps, cls.status_command = [command.split() for command in commands]
@@ -50,7 +52,7 @@ class Manifest(unittest.TestCase):
     def configure(cls, load_seconds):
         write(OPERATOR / "agent.yaml", json.dumps({
             "cluster": "test", "secret_file": "secret", "model_path": "/data/glm-5.1", "preflight": "off",
-            "profile": "glm-5.1-w4a8-16p-in3k5-out1k5-50ms", "api_key_file": "none",
+            "profile": "glm-5.1-w4a8-16p-in3k5-out1k5-50ms", "api_key_file": "api-key",
             "nodes": cls.kubectl.settings["nodes"],
             "overrides": {"environment": {"GLM_REHEARSAL_LOAD_SECONDS": load_seconds}}}))
 
@@ -83,7 +85,7 @@ class Manifest(unittest.TestCase):
         self.expect_readiness("true")
         group = wait_for("a ready cluster", lambda: ready_group(self.inside("glm-agent", "status", "--json"), after),
                          pause=0.5, details=self.details)
-        self.assertIsNone(chat(f"http://{self.network.address(1)}:6688").error)
+        self.assertIsNone(chat(f"http://{self.network.address(1)}:6688", headers={"Authorization": f"Bearer {KEY}"}).error)
         return group
 
     def expect_no_restart(self):
