@@ -85,7 +85,8 @@ class Manifest(unittest.TestCase):
         self.expect_readiness("true")
         group = wait_for("a ready cluster", lambda: ready_group(self.inside("glm-agent", "status", "--json"), after),
                          pause=0.5, details=self.details)
-        self.assertIsNone(chat(f"http://{self.network.address(1)}:6688", headers={"Authorization": f"Bearer {KEY}"}).error)
+        url = f"http://{self.network.address(1)}:6688"
+        self.assertIsNone(chat(url, headers={"Authorization": f"Bearer {KEY}"}).error)
         return group
 
     def expect_no_restart(self):
