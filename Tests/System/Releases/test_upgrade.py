@@ -217,8 +217,10 @@ class Keyless(OldCluster):
         self.assert_crash_costs_one_load("decode-0")
         self.assertIsNone(chat(URL, self.questions[0]).error)
         before = self.processes()
-        self.apply(NEW, api_key_file="none", parsers="profile")
-        self.assertEqual(self.processes(), before)
+        with Client(URL, self.questions, pause=1) as client:
+            self.apply(NEW, api_key_file="none", parsers="profile")
+            wait_for("each question", lambda: len(client.chats) > len(self.questions))
+        self.assertEqual((client.errors(), self.processes()), ([], before))
         self.assertIn("--tool-call-parser", self.apply(NEW, "--dry-run", api_key_file="none"))
 
 
