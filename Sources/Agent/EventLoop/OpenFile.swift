@@ -52,12 +52,17 @@ public final class OpenFile: Sendable {
     }
 
     private func writeAll(_ bytes: [UInt8]) throws(UVError) {
+        try bytes.withUnsafeBufferPointer { (buffer: UnsafeBufferPointer<UInt8>) throws(UVError) in
+            try writeAll(UnsafeRawBufferPointer(buffer))
+        }
+    }
+
+    /// Writes without a copy, for large amounts.
+    public func writeAll(_ bytes: UnsafeRawBufferPointer) throws(UVError) {
         var written = 0
         while written < bytes.count {
             written += try systemCall("write to", path) {
-                bytes[written...].withUnsafeBytes {
-                    Glibc.write(descriptor, $0.baseAddress, $0.count)
-                }
+                Glibc.write(descriptor, bytes.baseAddress?.advanced(by: written), bytes.count - written)
             }
         }
     }
@@ -103,6 +108,7 @@ public final class OpenFile: Sendable {
             guard got > 0 else { break }
             filled += got
         }
-        return Array(bytes[..<filled])
+        bytes.removeLast(count - filled)
+        return bytes
     }
 }

@@ -23,6 +23,25 @@ extension JSONValue {
     public init(parsing text: String) throws(JSONError) {
         try self.init(parsing: text.utf8)
     }
+
+    /// Passes the members of a large object to `visit` one by one, so that no tree of them is built. With `member`, the
+    /// object is that member of the document. It has no members if it is missing.
+    public static func visitMembers(
+        of text: [UInt8], in member: String? = nil, _ visit: (String, JSONValue) -> Void
+    ) throws(JSONError) {
+        var parser: JSONParser = JSONParser(bytes: text)
+        try parser.members { (parser: inout JSONParser, name: String) throws(JSONError) in
+            guard name == member else {
+                let value: JSONValue = try parser.value(depth: 1)
+                if member == nil { visit(name, value) }
+                return
+            }
+            try parser.members { (parser: inout JSONParser, name: String) throws(JSONError) in
+                visit(name, try parser.value(depth: 2))
+            }
+        }
+        try parser.end()
+    }
 }
 
 private struct JSONParser {
@@ -36,9 +55,13 @@ private struct JSONParser {
 
     mutating func document() throws(JSONError) -> JSONValue {
         let value = try self.value(depth: 0)
+        try end()
+        return value
+    }
+
+    mutating func end() throws(JSONError) {
         skipSpace()
         guard offset == bytes.count else { throw failure("text after the end of the document") }
-        return value
     }
 
     private func failure(_ reason: String) -> JSONError {
@@ -48,19 +71,19 @@ private struct JSONParser {
     private var current: UInt8? { offset < bytes.count ? bytes[offset] : nil }
 
     private mutating func skipSpace() {
-        while let byte = current, [0x20, 0x09, 0x0A, 0x0D].contains(byte) { offset += 1 }
+        while let byte = current, byte == 0x20 || byte == 0x0A || byte == 0x09 || byte == 0x0D { offset += 1 }
     }
 
-    private mutating func take(_ character: Character) -> Bool {
-        guard current == character.asciiValue else { return false }
+    private mutating func take(_ character: UnicodeScalar) -> Bool {
+        guard current == UInt8(ascii: character) else { return false }
         offset += 1
         return true
     }
 
-    private mutating func value(depth: Int) throws(JSONError) -> JSONValue {
+    mutating func value(depth: Int) throws(JSONError) -> JSONValue {
         guard depth < Self.depthLimit else { throw failure("nested too deeply") }
         skipSpace()
-        switch current.map({ Character(UnicodeScalar($0)) }) {
+        switch current.map({ UnicodeScalar($0) }) {
         case "{": return try object(depth: depth)
         case "[": return try array(depth: depth)
         case "\"": return .string(try string())
@@ -92,19 +115,28 @@ private struct JSONParser {
     }
 
     private mutating func object(depth: Int) throws(JSONError) -> JSONValue {
-        offset += 1
-        var members: [JSONValue.Member] = []
+        var all: [JSONValue.Member] = []
+        try members { (parser: inout JSONParser, name: String) throws(JSONError) in
+            all.append(JSONValue.Member(name, try parser.value(depth: depth + 1)))
+        }
+        return .object(all)
+    }
+
+    /// Reads an object. `readValue` reads the value that follows each name.
+    mutating func members(_ readValue: (inout JSONParser, String) throws(JSONError) -> Void) throws(JSONError) {
         skipSpace()
-        if take("}") { return .object([]) }
+        guard take("{") else { throw failure("expected an object") }
+        skipSpace()
+        if take("}") { return }
         while true {
             skipSpace()
             guard current == UInt8(ascii: "\"") else { throw failure("expected a member name") }
             let name = try string()
             skipSpace()
             guard take(":") else { throw failure("expected : after the member name") }
-            members.append(JSONValue.Member(name, try value(depth: depth + 1)))
+            try readValue(&self, name)
             skipSpace()
-            if take("}") { return .object(members) }
+            if take("}") { return }
             guard take(",") else { throw failure("expected , or } in an object") }
         }
     }
@@ -118,6 +150,12 @@ private struct JSONParser {
             throw failure("expected a value")
         }
         let wholeEnd = offset
+        let isShortInteger: Bool = wholeEnd - whole <= 18 && current.map { $0 != 0x2E && $0 | 0x20 != 0x65 } ?? true
+        if isShortInteger {
+            var magnitude: Int64 = 0
+            for index in whole..<wholeEnd { magnitude = magnitude * 10 + Int64(bytes[index] - 0x30) }
+            return .integer(whole > start ? -magnitude : magnitude)
+        }
         if take(".") { try digits() }
         if take("e") || take("E") {
             _ = take("+") || take("-")
@@ -144,7 +182,13 @@ private struct JSONParser {
 
     private mutating func string() throws(JSONError) -> String {
         offset += 1
-        var content: [UInt8] = []
+        let start: Int = offset
+        while let byte = current, (0x20..<0x80).contains(byte), byte != 0x22, byte != 0x5C { offset += 1 }
+        // Most strings are ASCII without an escape.
+        if take("\"") {
+            return bytes.withUnsafeBytes { [offset] in String(decoding: $0[start..<offset - 1], as: UTF8.self) }
+        }
+        var content: [UInt8] = Array(bytes[start..<offset])
         while let byte = current {
             offset += 1
             switch byte {

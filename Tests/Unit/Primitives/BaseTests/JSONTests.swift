@@ -13,6 +13,15 @@ import Testing
         #expect(try JSONValue(parsing: text).compact == text)
     }
 
+    @Test func `the members of a large object come one by one, and a fault behind them is still found`() throws {
+        let text = Array(#"{"a": 1, "map": {"b": [-20, 3], "é\n": "x"}, "c": {}}"#.utf8)
+        var seen: [String] = []
+        try JSONValue.visitMembers(of: text, in: "map") { seen.append("\($0)=\($1.compact)") }
+        try JSONValue.visitMembers(of: text) { name, _ in seen.append(name) }
+        #expect(seen == ["b=[-20,3]", "é\n=\"x\"", "a", "map", "c"])
+        #expect(throws: JSONError.self) { try JSONValue.visitMembers(of: text.dropLast(), in: "map") { _, _ in } }
+    }
+
     @Test func `members keep their order, and the readable form is indented by two spaces`() throws {
         let document: JSONValue = ["z": 1, "a": [true, nil], "empty": [], "none": [:]]
         let text = """
