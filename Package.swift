@@ -88,7 +88,9 @@ let primitives = join(
 
 // What a node with NPUs is, and what the logs of its engines say.
 let ascend = join(
-    module("Ascend", in: "Ascend", ["Base", "COpenSSL"], embedsFiles: true, testExclude: ["Fixtures"]),
+    module(
+        "Ascend", in: "Ascend", ["Base", "COpenSSL"], embedsFiles: true, testExclude: ["Fixtures"],
+        settings: optimized),
     module("Diagnosis", in: "Ascend", ["Base", "YAML"], embedsFiles: true, settings: optimized))
 
 // Profiles, planning, checks and supervision.

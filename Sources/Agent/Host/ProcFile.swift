@@ -60,4 +60,15 @@ public struct FileStatus {
     public var isDirectory: Bool { status.st_mode & S_IFMT == S_IFDIR }
     public var permissions: UInt32 { status.st_mode & 0o777 }
     public var bytes: Int { status.st_size }
+    /// When it was last written, in seconds since 1970.
+    public var modified: Int { status.st_mtim.tv_sec }
+    /// When its content or its attributes were last changed.
+    var changed: Double { Double(status.st_ctim.tv_sec) + Double(status.st_ctim.tv_nsec) / 1e9 }
+    var owner: (user: uid_t, group: gid_t) { (status.st_uid, status.st_gid) }
+
+    /// Changes with each write. No program can set the time of the last change back.
+    public var version: String {
+        let (written, set): (timespec, timespec) = (status.st_mtim, status.st_ctim)
+        return "\(status.st_ino) \(bytes) \(written.tv_sec).\(written.tv_nsec) \(set.tv_sec).\(set.tv_nsec)"
+    }
 }

@@ -1,7 +1,7 @@
 // The arguments of an engine that decide which files of a model it reads, and how much memory it has for them.
 
 import Ascend
-import Profiles
+public import Profiles
 
 /// What a command of SGLang needs of its model.
 public struct ModelOptions: Codable, Hashable, Sendable {
@@ -18,14 +18,40 @@ public struct ModelOptions: Codable, Hashable, Sendable {
     /// For all ranks of the node.
     var hostCacheGigabytes: Int?
 
-    /// The defaults, if no command is known.
-    init() {}
+    /// The agent of the previous release does not tell the next five.
+    var hasOwnTemplate: Bool?
+    var usesDraftLayer: Bool?
+    var changesConfiguration: Bool?
+    var profileModel: String?
+    var profileQuantization: String?
 
-    public init(argv: [String], diesOnNode: Int) {
+    /// The defaults, if no command is known.
+    public init() {}
+
+    /// The parts without which no command can use a directory. The others may come from elsewhere.
+    public static var weightsAlone: ModelOptions {
+        var options: ModelOptions = ModelOptions()
+        options.parts = [.weights, .configuration, .quantization]
+        return options
+    }
+
+    /// What the engines of a profile need, before any is planned.
+    public init(of profile: Profile) {
+        let arguments: [Argument] = profile.roles.first.map(profile.arguments(of:)) ?? profile.arguments
+        self.init(argv: arguments.flatMap { [$0.flag] + $0.values }, diesOnNode: 1)
+    }
+
+    public init(argv: [String], diesOnNode: Int, of profile: Profile? = nil) {
         let arguments = Argument.list(argv)
         func has(_ flags: String...) -> Bool { arguments.contains { flags.contains($0.flag) } }
         self.diesOnNode = diesOnNode
         path = arguments.value(Flag.model)
+        (profileModel, profileQuantization) = (profile?.model, profile?.quantization)
+        hasOwnTemplate = has("--chat-template")
+        usesDraftLayer =
+            ["NEXTN", "EAGLE"].contains(arguments.value(["--speculative-algorithm"]))
+            && arguments.value(["--speculative-draft-model-path"]) ?? path == path
+        changesConfiguration = has("--json-model-override-args", "--decrypted-config-file")
         quantization = arguments.value(["--quantization"])
         memoryFraction = arguments.value(["--mem-fraction-static"]).flatMap { Double($0) }
         if !["auto", "safetensors"].contains(arguments.value(["--load-format"]) ?? "auto") {

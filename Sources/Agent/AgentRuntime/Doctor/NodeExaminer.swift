@@ -107,7 +107,7 @@ public final class NodeExaminer {
                 found.engine = plan.engine.isSGLang ? .sglang : plan.engine == .rehearsal ? .rehearsal : .command
                 (found.idle, found.modelPath) = (idle, plan.modelPath)
                 found.model = plan.engines.first.map {
-                    ModelOptions(argv: $0.argv, diesOnNode: $0.schedulers?.count ?? 1)
+                    ModelOptions(argv: $0.argv, diesOnNode: $0.schedulers?.count ?? 1, of: plan.profiles.first)
                 }
                 findOwnProcesses(stateDirectory) { [self] own in
                     found.ownProcesses = (before.processes + own.processes).uniqued

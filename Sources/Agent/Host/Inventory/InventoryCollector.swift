@@ -86,7 +86,7 @@ public final class InventoryCollector {
         }
         var weights = found.weights
         if request.scope != .dies {
-            storage.read(request, earlier: latest?.weights.value, completion: join.awaiting { weights = $0 })
+            storage.read(request, completion: join.awaiting { weights = $0 })
         }
         var inside: Fact<ImageInventory>?
         if request.scope == .dies {

@@ -18,3 +18,22 @@ public func hmac(_ text: String, key: [UInt8]) -> [UInt8] {
     HMAC(EVP_sha256(), key, Int32(key.count), text, text.utf8.count, &digest, nil)
     return digest
 }
+
+/// The SHA-256 of bytes that come in pieces. Only one thread at a time may use it.
+public final class SHA256Stream {
+    private let context: OpaquePointer? = EVP_MD_CTX_new()
+
+    public init() {
+        invariant(EVP_DigestInit_ex(context, EVP_sha256(), nil) == 1, "OpenSSL has no SHA-256")
+    }
+
+    deinit { EVP_MD_CTX_free(context) }
+
+    public func add(_ bytes: UnsafeRawBufferPointer) { EVP_DigestUpdate(context, bytes.baseAddress, bytes.count) }
+
+    public func finish() -> String {
+        var digest: [UInt8] = Array(repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
+        EVP_DigestFinal_ex(context, &digest, nil)
+        return hexadecimal(digest)
+    }
+}

@@ -6,38 +6,26 @@ import Base
 extension NodeExamination {
     /// Nil if the engine loads its model from another place.
     fileprivate var contents: ModelContents? {
-        guard let digest = inventory.weights.value, !digest.files.isEmpty, model?.path ?? digest.path == digest.path
-        else { return nil }
+        guard let digest = inventory.weights.value, model?.path ?? digest.path == digest.path else { return nil }
         return digest.contents
     }
 
-    /// The defects of the files that the engine of this node needs. Only the operator knows which files a custom
-    /// command needs.
-    var defects: [FileDefect] {
-        guard let contents else { return [] }
-        let options = model ?? ModelOptions()
-        var all = contents.defects
-        if options.quantization == "modelslim", !contents.isQuantized {
-            all.append(FileDefect(.quantization, "quant_model_description.json", .missing))
-        }
-        return all.filter {
-            options.parts.contains($0.part) && (engine != .command || $0.kind != .missing)
-        }
+    var verdict: ModelVerdict? {
+        guard let contents, let path: String = inventory.weights.value?.path else { return nil }
+        return ModelVerdict(of: contents, at: path, for: model ?? ModelOptions(), isCustomCommand: engine == .command)
     }
+
+    var defects: [FileDefect] { verdict?.defects ?? [] }
 }
 
 extension Checker {
-    /// Part of check 12. Files with the same kind of defect make one finding.
+    /// Part of check 12.
     mutating func checkContents() {
         for (node, found) in answered {
-            for (kind, alike) in found.defects.grouped(by: \.kind) {
-                let others =
-                    alike.dropFirst().prefix(3).map(\.file).joined(separator: ", ")
-                    + (alike.count > 4 ? " and \(alike.count - 4) more" : "")
-                report(
-                    kind == .unreadable ? .unknown : .error, node,
-                    alike[0].evidence + (others.isEmpty ? "" : " (also: \(others))"),
-                    remedy: alike[0].remedy)
+            let problems: [ModelProblem] = found.verdict?.problems ?? []
+            for problem in problems { report(problem.severity, node, problem.evidence, remedy: problem.remedy) }
+            if let digest: WeightsDigest = found.inventory.weights.value, digest.files.isEmpty, problems.isEmpty {
+                report(.error, node, "\(digest.path) is empty", remedy: "copy the weights there")
             }
             checkFit(node, found)
         }
@@ -71,28 +59,5 @@ extension Checker {
             .error, node,
             "--hicache-size needs \(wanted) GB for the ranks of this node, but the host has \(present) GB",
             remedy: "lower --hicache-size: it is the size for each rank")
-    }
-}
-
-extension FileDefect {
-    fileprivate var evidence: String {
-        let subject = "the \(part.rawValue) file \(file)"
-        return switch kind {
-        case .missing: "\(subject) is missing"
-        case .pointer: "\(subject) is only a git-lfs pointer"
-        case .damaged: "\(subject) is damaged: \(detail)"
-        case .unreadable: "\(subject) was not examined: \(detail)"
-        }
-    }
-
-    fileprivate var remedy: String {
-        let copy = "download it again, or run glm-agent weights --from NODE with a node that has it"
-        return switch (kind, part) {
-        case (.pointer, _): "run git lfs pull in the directory of the weights"
-        case (.unreadable, _): "make the file readable"
-        case (.missing, .tokenizer): copy + "; or name another directory with --tokenizer-path"
-        case (.missing, .quantization): copy + "; unquantised weights need no --quantization"
-        default: copy
-        }
     }
 }

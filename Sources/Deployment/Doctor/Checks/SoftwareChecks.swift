@@ -132,14 +132,11 @@ extension Checker {
             case .unknown where found.model?.isDirectory == false:
                 report(.unknown, node, "the model is no directory, so its files were not examined")
             case .unknown(let gap) where gap.kind == .notInstalled:
-                reportMissingWeights(node, gap.subject, isNeeded: found.engine != .rehearsal)
+                reportMissingWeights(node, gap, isNeeded: found.engine != .rehearsal)
             case .unknown(let gap) where gap.kind == .notAsked:
                 report(.unknown, node, "no directory was named", remedy: "name it with --model")
             case .unknown(let gap): report(node, gap: gap)
             }
-        }
-        for (node, digest) in digests where digest.files.isEmpty {
-            report(.error, node, "\(digest.path) is empty", remedy: "copy the weights there")
         }
         let remedy = "run glm-agent weights --from NODE with a node that has the right files, and remove surplus files"
         compare(
@@ -190,14 +187,16 @@ extension Checker {
         }
     }
 
-    private mutating func reportMissingWeights(_ node: NodeID, _ path: String, isNeeded: Bool) {
+    private mutating func reportMissingWeights(_ node: NodeID, _ gap: Gap, isNeeded: Bool) {
+        // The detail names the models nearby.
+        let (path, example): (String, String) = (gap.subject, gap.detail.isEmpty ? "" : ", such as \(gap.detail)")
         guard isNeeded else {
             return report(.info, node, "there is no \(path), but the rehearsal engine needs no weights")
         }
         report(
             .error, node, "the directory of the weights is missing: \(path)",
             remedy:
-                "copy or mount the weights there, or apply a deployment with the right model_path"
+                "copy or mount the weights there, or apply a deployment with the right model_path\(example)"
         )
     }
 
@@ -248,7 +247,7 @@ func isReadByEngine(_ name: String) -> Bool {
     let names = [
         "config.json", "generation_config.json", "quant_model_description.json", "tokenizer.json",
         "tokenizer.model",
-        "tokenizer_config.json", "vocab.json", "merges.txt",
+        "tokenizer_config.json", "vocab.json", "merges.txt", "chat_template.jinja",
     ]
     return names.contains(name) || [".safetensors", ".safetensors.index.json"].contains(where: name.hasSuffix)
 }

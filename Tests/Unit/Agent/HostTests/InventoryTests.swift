@@ -63,7 +63,7 @@ struct InventoryTests {
         #expect(found.deviceFiles == (0..<16).map { DieID($0) })
         #expect(found.holders == .known([]) && found.processesOnDies.isEmpty)
         #expect(found.roceAddresses.gap?.kind == .notInstalled)
-        #expect(found.weights.value?.files.count == 5)
+        #expect(found.weights.value?.files.count == 6)
         #expect(found.weights.value?.configurationHash.value?.count == 64)
         #expect(found.interfaces.contains { $0.isLoopback && $0.addresses.contains("127.0.0.1") })
         // The inventory runs no command twice.
@@ -298,7 +298,7 @@ struct InventoryTests {
         #expect(!calls.contains { $0.contains("-link") || $0.contains("-net_health") })
         #expect(found.place != nil && found.cardCount == .known(8))
         #expect(found.dies.value?.allSatisfy { $0.fabric.isTLSEnabled == .known(false) } == true)
-        #expect(found.weights.value?.files.count == 5)
+        #expect(found.weights.value?.files.count == 6)
         try node.set(["alarm": "5", "vnic_down": "3"])
         let (ill, _) = try collect(.launch)
         #expect(ill.dies.value?[5].health == .alarm && ill.dies.value?[3].fabric.vnic.value?.link == .down)

@@ -51,6 +51,38 @@ import Testing
         #expect(nodes.allSatisfy { gate.obstacle(of: $0, among: nodes) == nil })
     }
 
+    @Test(
+        arguments: [
+            ("", .noChatTemplate, true, .error), ("", .noChatTemplate, false, .warning),
+            ("--chat-template /t", .noChatTemplate, true, nil), ("--tokenizer-path /t", .noChatTemplate, true, nil),
+            ("", .unfinished, true, .error), ("--load-format dummy", .unfinished, true, nil),
+            ("", .gap, true, .error), ("--json-model-override-args {}", .gap, true, .warning),
+            ("", .noDraftLayer, false, nil), ("--speculative-algorithm NEXTN", .noDraftLayer, false, .warning),
+        ] as [(String, ModelFlaw.Kind, Bool, Severity?)])
+    func `a flaw is an error only if it is proven for the command`(
+        words: String, kind: ModelFlaw.Kind, isProven: Bool, severity: Severity?
+    ) {
+        var whole = ModelAsWhole()
+        whole.flaws = [ModelFlaw(kind, "f", isProven: isProven)]
+        #expect(problems(of: whole, words).first?.severity == severity)
+    }
+
+    @Test func `weights that the profile is not for are named, and block if SGLang refuses them`() {
+        var whole = ModelAsWhole()
+        (whole.modelType, whole.quantizationMethod, whole.quantizations) = ("qwen3", "fp8", ["W8A8"])
+        let found = problems(of: whole, "--quantization modelslim")
+        #expect(found.map(\.severity) == [.error, .warning, .warning])
+        #expect(found[1].evidence == "the profile is for GLM-5.1, but config.json describes a model of the type qwen3")
+    }
+
+    private func problems(of whole: ModelAsWhole, _ words: String) -> [ModelProblem] {
+        var contents = ModelContents()
+        (contents.whole, contents.isQuantized) = (whole, true)
+        var options = ModelOptions(argv: "--model /m \(words)".split(separator: " ").map(String.init), diesOnNode: 1)
+        (options.profileModel, options.profileQuantization) = ("GLM-5.1", "W4A8 INT8")
+        return ModelVerdict(of: contents, at: "/m", for: options).problems
+    }
+
     @Test func `a defect that all nodes share does not hide a file that differs`() throws {
         let nodes = try cluster("", [FileDefect(.tokenizer, "f", .pointer)], filesDiffer: true)
         #expect(DoctorReport(of: nodes).findings.contains { $0.evidence.contains("2 bytes") })

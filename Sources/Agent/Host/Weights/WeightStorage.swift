@@ -5,7 +5,6 @@ public import Ascend
 import Base
 public import EventLoop
 import Glibc
-import Synchronization
 
 public final class WeightStorage {
     private static let pollInterval = Duration.milliseconds(10)
@@ -16,8 +15,18 @@ public final class WeightStorage {
     private let loop: Loop
     private let files: NodeFiles
     /// The reads that have passed their limit. The same read is not tried again before they return.
-    private var late: [String: Job] = [:]
+    private var late: [String: ThreadJob] = [:]
     private var timers: [ObjectIdentifier: LoopTimer] = [:]
+    /// The last reading of the headers. The gate repeats its examination every few seconds.
+    private var earlier: Reading?
+    /// Who waits for the reading of each directory. Two at once would need twice the memory.
+    private var waiting: [String: [(Fact<WeightsDigest>) -> Void]] = [:]
+
+    private struct Reading: Hashable, Sendable {
+        let digest: WeightsDigest
+        /// Those of the directory and of its entries, before the reading.
+        let versions: [String?]
+    }
 
     public init(_ loop: Loop, root: HostRoot) {
         self.loop = loop
@@ -37,38 +46,46 @@ public final class WeightStorage {
         run(path, within: limits.directory, look) { completion($0.gap) }
     }
 
-    /// `earlier` is the digest of the last inventory.
-    func read(
-        _ request: InventoryRequest, earlier: WeightsDigest?, completion: @escaping (Fact<WeightsDigest>) -> Void
-    ) {
+    func read(_ request: InventoryRequest, completion: @escaping (Fact<WeightsDigest>) -> Void) {
         guard let path = request.weights else {
             return completion(.unknown(Gap(.notAsked, "weights", "no directory was named")))
         }
         check(path) { [self] gap in
             if let gap { return completion(.unknown(gap)) }
-            let digest = { @Sendable [files] in Self.digest(of: path, files, request.scope, earlier: earlier) }
-            run("the files in \(path)", within: limits.files, digest, completion: completion)
+            waiting[path, default: []].append(completion)
+            guard waiting[path]?.count == 1 else { return }
+            let read = { @Sendable [files, earlier] in Self.read(path, files, request.scope, earlier: earlier) }
+            run("the files in \(path)", within: limits.files, read) { [self] in
+                earlier = $0.value
+                for completion in waiting.removeValue(forKey: path) ?? [] { completion($0.map(\.digest)) }
+            }
         }
     }
 
-    private static func digest(
-        of path: String, _ files: NodeFiles, _ scope: InventoryRequest.Scope, earlier: WeightsDigest?
-    ) -> Fact<WeightsDigest> {
-        do throws(UVError) {
-            let listed = try weightFiles(in: files.root.path(path))
-            let hash = files.text("\(path)/config.json").map { sha256($0) }
-            var digest = WeightsDigest(path: path, files: listed, configurationHash: hash)
-            // The gate repeats its examination every few seconds, and the headers of a large model take as long.
-            if scope == .launch, let earlier, earlier.path == path, earlier.files == listed,
-                earlier.contents?.defects.isEmpty == true
-            {
-                digest.contents = earlier.contents
-            } else if scope != .image {
-                digest.contents = ModelReader.read(files.root.path(path), listed)
+    private static func read(
+        _ path: String, _ files: NodeFiles, _ scope: InventoryRequest.Scope, earlier: Reading?
+    ) -> Fact<Reading> {
+        let (place, storage): (String, LocalModelStorage) = (files.root.path(path), LocalModelStorage(root: files.root))
+        do {
+            let versions: [String?] = try (["."] + Files.list(place).map(\.name)).map {
+                FileStatus("\(place)/\($0)")?.version
             }
-            return .known(digest)
+            let hash = files.text("\(path)/config.json").map { sha256($0) }
+            var digest = WeightsDigest(path: path, files: try weightFiles(in: place), configurationHash: hash)
+            if let earlier, earlier.digest.path == path, earlier.digest.files == digest.files,
+                earlier.versions == versions, let contents: ModelContents = earlier.digest.contents,
+                contents.whole?.absence == nil, !contents.defects.contains(where: { $0.kind == .unreadable })
+            {
+                digest.contents = contents
+            } else if scope != .image {
+                digest.contents = try ModelContents(of: path, in: storage)
+            }
+            return .known(Reading(digest: digest, versions: versions))
         } catch {
-            return .unknown(files.gap(path, error))
+            let gap: Gap = (error as? UVError).map { files.gap(path, $0) } ?? Gap(.unreadable, path, "\(error)")
+            guard gap.kind == .notInstalled else { return .unknown(gap) }
+            let nearby: [String] = (try? ModelContents(of: path, in: storage))?.whole?.absence?.nearby ?? []
+            return .unknown(Gap(.notInstalled, path, nearby.joined(separator: " or ")))
         }
     }
 
@@ -79,7 +96,7 @@ public final class WeightStorage {
         let timeout = Fact<Value>.unknown(Gap(.timedOut, subject, "no answer within \(limit.wholeSeconds)"))
         late = late.filter { $0.value.result == nil }
         guard late[subject] == nil else { return loop.soon { completion(timeout) } }
-        let job = Job(work)
+        let job = ThreadJob(work)
         do throws(UVError) {
             try job.start()
         } catch {
@@ -93,33 +110,5 @@ public final class WeightStorage {
             timers[ObjectIdentifier(job)] = nil
             completion(result ?? timeout)
         }
-    }
-}
-
-/// Work on a thread for which nobody waits, not even the end of the program.
-private final class Job: Sendable {
-    private let work: @Sendable () -> any Sendable
-    private let value = Mutex<(any Sendable)?>(nil)
-
-    init(_ work: @escaping @Sendable () -> any Sendable) { self.work = work }
-
-    var result: (any Sendable)? { value.withLock { $0 } }
-
-    func start() throws(UVError) {
-        let retained = Unmanaged.passRetained(self)
-        var thread = pthread_t()
-        let code = pthread_create(
-            &thread, nil,
-            { pointer in
-                guard let job = pointer.map({ Unmanaged<Job>.fromOpaque($0).takeRetainedValue() }) else { return nil }
-                let result = job.work()
-                job.value.withLock { $0 = result }
-                return nil
-            }, retained.toOpaque())
-        guard code == 0 else {
-            retained.release()
-            throw UVError(errno: code, operation: "start a thread")
-        }
-        pthread_detach(thread)
     }
 }
