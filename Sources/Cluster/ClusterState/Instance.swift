@@ -96,6 +96,8 @@ public struct Instance: Hashable, Sendable {
     public internal(set) var pairing = Pairing()
     /// Whether it has given a right answer to a test request.
     public internal(set) var hasPassed = false
+    /// The identity of the weights that it has loaded. Nil if the launch gate does not examine its nodes.
+    public internal(set) var weights: String?
 
     public var name: GroupName { id.group }
     public var generation: Generation { id.generation }

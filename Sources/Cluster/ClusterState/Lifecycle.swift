@@ -14,7 +14,7 @@ extension ReplicatedState {
     /// `stoppedAt` is when the last process of the previous generation ended. With `mustPass`, it gets requests only
     /// after a test.
     public mutating func launch(
-        _ group: Assignment, sglang: Version? = nil, transfer: TransferRule? = nil,
+        _ group: Assignment, sglang: Version? = nil, weights: String? = nil, transfer: TransferRule? = nil,
         stoppedAt: WallTime? = nil, mustPass: Bool = false, _ stamp: Stamp
     ) {
         let record = record(of: group.name)
@@ -23,6 +23,7 @@ extension ReplicatedState {
         var new = Instance(id: id, assignment: group, revision: revision, stage: stage)
         new.workers = group.role == .router ? initialWorkers : []
         new.sglang = sglang
+        new.weights = weights
         new.launchedAt = stamp.wall
         new.stageSince = stamp.time
         new.pairing.rule = transfer

@@ -114,6 +114,8 @@ public struct LaunchSpec: Codable, Hashable, Sendable {
         environment.append(NamedValue(name, known[0].version.description))
     }
 
+    public mutating func addVariable(_ variable: NamedValue) { environment.append(variable) }
+
     /// The Python interpreter to ask which router is installed. Nil if the command starts no known router.
     public var routerPython: String? {
         guard role == .router, let router = RouterProgram(command: argv) else { return nil }

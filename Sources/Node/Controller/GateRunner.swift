@@ -33,6 +33,7 @@ struct GateRunner: Sendable {
         found.risks = gate.findings?.filter { $0.effect == .risk } ?? []
         found.isFresh = cluster.now < gate.foundAt + cluster.configuration.gateAge
         found.sglang = gate.sglang
+        found.weights = gate.weights
         found.transfer = gate.transfer
         found.hasFixedWorkers = gate.router.flatMap(RouterProgram.init(command:))?.hasFixedWorkers
         found.foundAt = gate.foundAt
@@ -75,6 +76,12 @@ struct GateRunner: Sendable {
         let subject = rules.subject(of: group)
         var gate = gates[group.name] ?? LaunchGate(subject: subject)
         if gate.subject != subject { gate = LaunchGate(subject: subject) }
+        // Another group may have started with other weights since the last examination.
+        if gate.obstacles == [],
+            !cluster.state.instances(withOtherWeightsThan: gate.weights, beside: group.name).isEmpty
+        {
+            gate.findings = nil
+        }
         let next = rules.nextExamination(of: gate, needsFreshResult: needsFreshResult)
         if gate.round == nil, let next, next <= cluster.now {
             scope.served = scope.examinesHosts ? rules.servedPorts(neededBy: group, conditions: conditions) : []
@@ -160,6 +167,13 @@ struct GateRunner: Sendable {
         let rules = GateRules(cluster: cluster)
         let group = gate.subject.group
         var findings = Self.findings(in: examination, for: gate.subject, cluster)
+        let agreement: WeightsAgreement = WeightsAgreement(cluster: cluster)
+        let files: [NodeID: [WeightsDigest.File]] = agreement.files(in: examination)
+        gate.files = group.nodes.first.flatMap { files[$0] }
+        gate.weights = gate.files?.identity
+        findings.insert(
+            contentsOf: agreement.findings(for: group, with: files, gates: gates),
+            at: findings.prefix { $0.effect == .blocks }.count)
         // Only a group whose last examination knew of scripts waits for the scripts of other groups.
         let waitOfOther = gate.scripts == nil ? nil : waitForRunningScripts(beside: group.name, at: cluster.now)
         let wait = examination.waitForScripts(accepting: rules.accepted) ?? waitOfOther

@@ -9,6 +9,7 @@
 // A serving group ends only for a successor that can start. So its new nodes are examined before a rank moves, and all
 // its nodes are examined before it ends for a changed deployment.
 
+import Ascend
 import Base
 import ClusterState
 import Doctor
@@ -37,6 +38,9 @@ struct LaunchGate: Equatable, Sendable {
     var findings: [GateFinding]?
     /// The version of SGLang on the nodes. Nil if the group does not run SGLang.
     var sglang: Version?
+    /// The files of the model on rank 0, and their identity. Nil if they are not compared with those of other groups.
+    var files: [WeightsDigest.File]?
+    var weights: String?
     /// The MemFabric on the nodes. Nil if it is unknown or not needed.
     var transfer: TransferRule?
     /// The router on the node. Nil for other groups, and if it is unknown.

@@ -91,6 +91,11 @@ struct Survey: Sendable {
             guard instance.nodes.allSatisfy({ cluster.inventoried[$0]?.contains(instance.id) == true }) else {
                 continue
             }
+            if instance.weights == nil, let master: NodeID = instance.nodes.first {
+                let files: [WeightsDigest.File]? = WeightsAgreement(cluster: cluster).files(
+                    of: master, in: cluster.examinations[master])
+                seen.instances[instance.id]?.weights = files?.identity
+            }
             // An engine that has loaded needs its weights no more.
             let errors = findings.filter { $0.effect == .blocks && $0.remedy != AgentProblem.weightsRemedy }
             seen.groups[instance.name]?.errorsWhileServing = errors.prefix(Self.errorLimit).map(state.fingerprint)

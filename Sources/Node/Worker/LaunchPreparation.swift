@@ -56,6 +56,9 @@ struct LaunchPreparation {
             let warning = "\(shard) is launched without \(Profile.metricsFlag), which breaks the installed SGLang"
             actions.append(.log(.warning, warning))
         }
+        if let weights: String = instance.weights {
+            spec.addVariable(NamedValue(WeightsDigest.identityVariable, weights))
+        }
         if isRehearsal { spec.selectRehearsedVersion(of: profile) }
         if isRouter, let address = deployment.endpoint?.address {
             spec.floatingAddress = address

@@ -78,7 +78,7 @@ extension Instance: CBORRecord {
         output.record(
             name, generation, assignment, revision, stage, restartOrder, retirement, workers,
             sglang,
-            launchedAt, servesSince, storeGeneration, pairing, 0, hasPassed, stageSince)
+            launchedAt, servesSince, storeGeneration, pairing, 0, hasPassed, stageSince, weights)
     }
 
     public init(fields: inout CBORReader) throws(CBORError) {
@@ -94,6 +94,7 @@ extension Instance: CBORRecord {
         let isServingEngine = role.isEngine && takesTraffic
         hasPassed = try fields.isAtEnd ? isServingEngine : fields.next()
         stageSince = try fields.isAtEnd ? (servesSince ?? launchedAt).map(LogTime.init(stored:)) : fields.next()
+        weights = try fields.isAtEnd ? nil : fields.next()
     }
 }
 

@@ -47,6 +47,9 @@ struct LaunchRules: Rules {
             situation.waits[name] = wait
             guard wait?.condition == .starting, let group = state.plan?.group(name) else { continue }
             guard isPlanCurrent, seen.hasClusterNumber, launches < Self.launchesPerStep else { continue }
+            let weights: String? = seen[name].gate.examination?.weights
+            // The gate compares only with the groups that ran at its examination. It examines the nodes again.
+            guard next.instances(withOtherWeightsThan: weights, beside: name).isEmpty else { continue }
             // The nodes discard their findings at the next launch, so a better diagnosis is agreed first.
             let isAmended = health.amend(name, &next)
             if isAmended { continue }
@@ -54,7 +57,7 @@ struct LaunchRules: Rules {
             let facts = seen[name]
             let stoppedAt = record.generation == .none ? nil : stamp.wall + (.zero - facts.goneFor)
             next.launch(
-                group, sglang: facts.gate.examination?.sglang, transfer: transferRule(of: group),
+                group, sglang: facts.gate.examination?.sglang, weights: weights, transfer: transferRule(of: group),
                 stoppedAt: stoppedAt, mustPass: mustPass(group), stamp)
         }
     }

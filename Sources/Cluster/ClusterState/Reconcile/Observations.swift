@@ -126,6 +126,8 @@ public struct InstanceFacts: Sendable {
     public var holdsAwaitedPort = false
     /// For a retired instance that has ended: whether no process of it is left.
     public var isGone = false
+    /// The identity of the weights that its rank 0 has now.
+    public var weights: String?
 
     public init() {}
 }
@@ -165,6 +167,8 @@ public enum Gate: Sendable {
         /// How long the examinations of the group have blocked it while it had each node.
         public var blockedFor: [NodeID: Duration] = [:]
         public var sglang: Version?
+        /// The identity of the weights of rank 0.
+        public var weights: String?
         public var transfer: TransferRule?
         /// That of the installed router. Nil for other groups, and if it is unknown.
         public var hasFixedWorkers: Bool?

@@ -83,6 +83,11 @@ struct TaintRules: Rules {
             guard let errors = seen[record.name].errorsWhileServing, errors != record.harmlessErrors else { continue }
             next.update(record.name) { $0.harmlessErrors = errors }
         }
+        // No gate has seen the launch of an adopted instance. Its files are the best evidence of what it has loaded.
+        for instance in state.running where instance.weights == nil {
+            guard let weights: String = seen[instance].weights else { continue }
+            next.update(instance.id) { $0.weights = weights }
+        }
     }
 
     /// Makes the taint of a node agree with what its inventory says.

@@ -28,7 +28,7 @@ import WireProtocol
 
     @Test func `an engine in a row without a first answer has passed only if it gets requests`() throws {
         let instances = try Sample.instances.map {
-            try Instance(decoding: withoutLastElement(withoutLastElement($0.encoded)))
+            try Instance(decoding: withoutLastElement(withoutLastElement(withoutLastElement($0.encoded))))
         }
         #expect(instances.filter(\.hasPassed).map(\.stage) == [.serving])
     }

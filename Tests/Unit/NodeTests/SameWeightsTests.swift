@@ -1,0 +1,81 @@
+// Groups that serve together have loaded the same weights.
+
+import Ascend
+import Base
+import ClusterState
+import Doctor
+import Node
+import Planning
+import Supervision
+import Testing
+
+@testable import Simulation
+
+@Suite struct SameWeightsTests {
+    private static let hasOtherWeights: @Sendable (inout NodeInventory) -> Void = {
+        $0.weights = $0.weights.map {
+            let files = [WeightsDigest.File(name: "model.safetensors", bytes: 1, fingerprint: "2")]
+            return WeightsDigest(path: $0.path, files: files, configurationHash: $0.configurationHash)
+        }
+    }
+
+    private func cluster(differing: [Int] = [], gate: LaunchGateMode? = nil) throws -> Cluster {
+        var cluster = try Cluster(.onePrefill, nodes: 4, starts: false) {
+            $0.deployment.engine = .sglang
+            if let gate { $0.deployment.policy.launchGate = gate }
+        }
+        for index in differing { cluster.simulation.hosts[index].defect = Self.hasOtherWeights }
+        cluster.simulation.start()
+        return cluster
+    }
+
+    @Test func `at the first start only one of two revisions loads, until the other is replaced`() throws {
+        var cluster = try cluster(differing: [2, 3])
+        cluster.pass(.seconds(90))
+        #expect(cluster.processes(of: "prefill-0").count == 2 && cluster.processes(of: "decode-0").isEmpty)
+        let why = try cluster.group("decode-0", by: 0).why
+        let nodes = (0..<4).map(cluster.name)
+        #expect(why.contains("on \(nodes[2]), \(nodes[3]) differ from those that prefill-0 has loaded on"), "\(why)")
+        #expect(why.contains("\(nodes[0]), \(nodes[1]) (model.safetensors)"), "\(why)")
+
+        for index in 2...3 { cluster.simulation.hosts[index].defect = nil }
+        cluster.settle()
+    }
+
+    @Test func `weights that were replaced under the engines load only after a full stop`() throws {
+        var cluster = try cluster()
+        cluster.settleAndRest()
+        let prefill = cluster.processes(of: "prefill-0")
+        for index in cluster.indices { cluster.simulation.hosts[index].defect = Self.hasOtherWeights }
+        try cluster.killShard("decode-0", rank: 0)
+        cluster.pass(.seconds(120))
+        #expect(cluster.processes(of: "decode-0").isEmpty && cluster.processes(of: "prefill-0") == prefill)
+
+        #expect(try cluster.ask(0, .propose(.stop(nil))).isAccepted)
+        cluster.wait { $0.processes.isEmpty }
+        #expect(try cluster.ask(0, .propose(.start(nil))).isAccepted)
+        cluster.settle()
+    }
+
+    @Test func `an operator can accept the difference`() throws {
+        var cluster = try cluster(
+            differing: [2, 3], gate: .check(accepting: [GateException(check: .weights)], always: false))
+        cluster.settle()
+        #expect(cluster.processes(of: "decode-0").count == 2)
+    }
+
+    @Test func `groups that no gate has seen count with the files of their nodes`() throws {
+        var cluster = try cluster(gate: .off)
+        cluster.settleAndRest()
+        var deployment = try #require(try cluster.machine(0).state.deployment)
+        #expect(try cluster.machine(0).state.running.allSatisfy { $0.weights == nil })
+        deployment.policy.launchGate = .check(accepting: [], always: false)
+        #expect(try cluster.ask(0, .propose(.apply(deployment, Strategy()))).isAccepted)
+        cluster.pass(.seconds(30))
+        for index in cluster.indices {
+            let found = cluster.simulation.facts(for: try cluster.machine(index).hostPlan(), launchOf: nil, on: index)
+            cluster.simulation.give(.inventoried(found.inventory.digest, document: Document(found)), to: index)
+        }
+        cluster.wait(.seconds(120)) { (try? $0.machine(0).state.running.count { $0.weights != nil }) == 2 }
+    }
+}
