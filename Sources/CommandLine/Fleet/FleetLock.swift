@@ -8,9 +8,6 @@ import Host
 public import Shell
 
 public final class FleetLock {
-    /// Weights are copied while `apply` waits for them, so they have a lock of their own.
-    public enum Subject: String { case change, weights }
-
     /// Where this command puts new files on a node. The end of the lock removes it. Hardened hosts run no program from
     /// /tmp.
     let stage = "/usr/local/lib/glm-agent-stage-\(UInt32.random(in: 0...UInt32.max))"
@@ -26,12 +23,11 @@ public final class FleetLock {
     }
 
     /// Locks these nodes until this process ends.
-    public func take(_ subject: Subject = .change, on nodes: [RemoteNode], for command: String) throws {
+    public func take(on nodes: [RemoteNode], for command: String) throws {
         let open = nodes.filter { node in !holds.contains { $0.node.name == node.name } }.sorted {
             $0.name < $1.name
         }
-        let holder = "`glm-agent \(command)` of \(operatorName) (process \(getpid())), since \(currentWallTime())"
-        let call = shellLine(["hold_lock", subject.rawValue, holder.printable, stage]) + "\n"
+        let call = shellLine(["hold_lock", Self.holder(running: command), stage]) + "\n"
         // If two commands begin together, the first node lets one of them go on.
         for part in [open.prefix(1), open.dropFirst()] {
             let new = try part.map {
@@ -40,6 +36,10 @@ public final class FleetLock {
             holds += new
             for (node, job) in new { try awaitLock(job, on: node) }
         }
+    }
+
+    static func holder(running command: String) -> String {
+        "`glm-agent \(command)` of \(operatorName) (process \(getpid())), since \(currentWallTime())".printable
     }
 
     private func awaitLock(_ job: ShellJob, on node: RemoteNode) throws {

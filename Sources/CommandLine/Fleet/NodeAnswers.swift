@@ -25,7 +25,7 @@ public struct NodePath: Hashable {
 /// The output of `survey`.
 public struct NodeSurvey {
     public enum Fact: String, CaseIterable {
-        case address, port, user, architecture, program, version, rsync, package, runtime
+        case address, port, user, architecture, program, version, package, runtime
         case unit, enabled, started, addresses, holder, now, agent
 
         fileprivate func accepts(_ value: String) -> Bool {
@@ -36,7 +36,7 @@ public struct NodeSurvey {
             case .started, .now: Int(value) != nil
             case .user: value.replacing("@", with: "").isSafeName
             case .architecture, .package, .unit, .enabled, .agent: value.isSafeName
-            case .program, .rsync, .runtime: NodePath(value) != nil
+            case .program, .runtime: NodePath(value) != nil
             case .version, .addresses, .holder: value.printable == value
             }
         }
@@ -141,47 +141,8 @@ public struct ApplyRecord: Hashable {
     }
 }
 
-/// The answers that `weights` needs.
-enum WeightsAnswers {
-    /// No sum of such sizes overflows.
-    private static let limitBytes = 1 << 50
-
-    /// Reads the output of `list_weights`. Each name stays below the directory, and is not hidden.
-    static func files(_ output: String, of node: String) throws -> [WeightsDigest.File] {
-        let files = try [WeightsDigest.File](json: JSONValue(parsing: output.or("[]")))
-        var room = limitBytes
-        for file in files {
-            let path = "/" + file.name
-            guard NodePath(path)?.text == path, !path.contains("/."), (0...room).contains(file.bytes)
-            else { throw CommandFailure(invalid: "file of weights", file.name, of: node) }
-            room -= file.bytes
-        }
-        return files
-    }
-
-    /// Reads the output of `sizes` and `checksums`.
-    static func byName(_ output: String) -> [String: String] {
-        var values: [String: String] = [:]
-        for entry in output.split(separator: "\0") {
-            let value = entry.prefix { $0 != " " }
-            values[String(entry.dropFirst(value.count + 2))] = String(value)
-        }
-        return values
-    }
-
-    /// Reads the output of `host_keys`. The result has only the type and the key of each line.
-    static func hostKeys(_ output: String) -> String {
-        let lines = output.split(separator: "\n").map {
-            $0.split(separator: " ").prefix(2).map(String.init)
-        }
-        return lines.filter { $0.allSatisfy { shellQuoted($0) == $0 } }.map {
-            $0.joined(separator: " ")
-        }.text
-    }
-}
-
 extension StringProtocol {
-    fileprivate var isChecksum: Bool {
+    var isChecksum: Bool {
         utf8.count == 64 && utf8.allSatisfy("0123456789abcdef".utf8.contains)
     }
 }

@@ -9,11 +9,13 @@ final class NodeDialogue {
     private let job: ShellJob
     private let loop: Loop
     private let socket: Int32
-    private var answered = 0
+    /// How much of the output was read, and the part of it that no answer has used.
+    private var readBytes: Int = 0
+    private var unread: ArraySlice<UInt8> = []
     /// Why the node gets no more input.
     private var sendFailure: String?
 
-    init(with node: RemoteNode) throws {
+    init(with node: RemoteNode, script: [UInt8] = PackageResources.node_sh) throws {
         var ends: [Int32] = [-1, -1]
         let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
         guard socketpair(AF_UNIX, type, 0, &ends) == 0 else {
@@ -23,7 +25,7 @@ final class NodeDialogue {
         loop = node.loop
         socket = ends[0]
         job = try ShellJob(node.loop, node.name, command: node.shellCommand(), stream: ends[1])
-        send(PackageResources.node_sh)
+        send(script)
     }
 
     deinit { close(socket) }
@@ -51,21 +53,34 @@ final class NodeDialogue {
     /// The next line of the node.
     func answer(until deadline: Instant) throws -> JSONValue {
         repeat {
-            let hasEnded = loop.run(within: .milliseconds(100)) { job.hasEnded }
-            let unread = try job.outputSoFar().utf8.dropFirst(answered)
-            guard unread.count <= 4 << 20 else { throw PlainError("its answer is too long") }
-            if let end = unread.firstIndex(of: UInt8(ascii: "\n")) {
-                answered += unread[...end].count
-                return try AgentAnswer(JSONValue(parsing: unread[..<end])).json
-            }
-            if hasEnded { throw PlainError(try job.complaint()) }
+            if let line: ArraySlice<UInt8> = try nextLine() { return try AgentAnswer(JSONValue(parsing: line)).json }
+            _ = loop.run(within: .milliseconds(100)) { job.hasEnded }
         } while currentInstant() < deadline
         throw PlainError(sendFailure ?? "it has not answered in time")
     }
 
+    /// Nil if the node has not written a further line yet.
+    func nextLine(limitBytes: Int = 4 << 20) throws -> ArraySlice<UInt8>? {
+        let hasEnded: Bool = job.hasEnded
+        let new: [UInt8] = try job.outputBytes(from: readBytes)
+        readBytes += new.count
+        unread += new
+        guard unread.count <= limitBytes else { throw PlainError("its answer is too long") }
+        guard let end: Int = unread.firstIndex(of: UInt8(ascii: "\n")) else {
+            if hasEnded { throw PlainError(try job.complaint()) }
+            return nil
+        }
+        defer { unread = unread[(end + 1)...] }
+        return unread[..<end]
+    }
+
+    var hasEnded: Bool { job.hasEnded }
+
+    func closeInput() { shutdown(socket, Int32(SHUT_WR)) }
+
     /// Closes the input, and gives the node time to remove its stage.
     func end() {
-        shutdown(socket, Int32(SHUT_WR))
+        closeInput()
         _ = loop.run(within: .seconds(10)) { job.hasEnded }
     }
 }

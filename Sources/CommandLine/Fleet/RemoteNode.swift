@@ -52,6 +52,13 @@ public struct RemoteNode {
         shellLine((self[.user] == "root" ? [] : ["sudo", "-n"]) + words)
     }
 
+    /// The same node, for answers that are large and regular.
+    var compressing: RemoteNode {
+        RemoteNode(
+            name: name, givenAddress: givenAddress, ssh: ssh.replacing(" -T -o", with: " -C -T -o"), loop: loop,
+            survey: survey)
+    }
+
     /// Starts node.sh, followed by this script. A heartbeat is an empty line in each second, as long as this process
     /// lives.
     func start(script: some Sequence<UInt8>, sendsHeartbeat: Bool = false) throws -> ShellJob {
@@ -62,7 +69,7 @@ public struct RemoteNode {
     /// The command that passes its standard input to a bash of root on the node.
     func shellCommand(sendsHeartbeat: Bool = false) -> String {
         let login = """
-            set -- bash -s "$SSH_CONNECTION" "$SSH_AUTH_SOCK"; \
+            set -- bash -s "$SSH_CONNECTION"; \
             [ "$(id -u)" = 0 ] || set -- sudo -n "$@"; exec "$@"
             """
         // A killed process stays a zombie until its parent waits for it, and the first process of a container may not.
@@ -92,13 +99,15 @@ public struct RemoteNode {
         try start(["glm-agent", "check-endpoint", host, own]).value()
     }
 
-    /// Where another node reaches this one. The operator or the operator's ssh says that, and never the node itself.
-    func trustedAddress() throws -> String {
-        if let givenAddress { return givenAddress }
-        let settings = try ShellJob(loop, name, command: ssh.replacing(" -T -o", with: " -G -o")).output()
-        return settings.split(separator: "\n").first { $0.hasPrefix("hostname ") }.map {
-            String($0.trimmingPrefix("hostname "))
-        } ?? name
+    /// Where another node may reach this one, the best first. The operator or the operator's ssh says that, and never
+    /// the node itself.
+    func startFindingAddresses() throws -> () throws -> [String] {
+        let job: ShellJob = try ShellJob(loop, name, command: ssh.replacing(" -T -o", with: " -G -o"))
+        return {
+            let line: Substring? = try job.output().split(separator: "\n").first { $0.hasPrefix("hostname ") }
+            let configured: String = line.map { String($0.trimmingPrefix("hostname ")) } ?? name
+            return [givenAddress ?? configured, configured].uniqued
+        }
     }
 
     public func health() throws -> Health {
@@ -148,8 +157,7 @@ public struct RemoteNode {
     }
 
     /// The deployment in force. Nil if the agent does not answer, or knows none.
-    public func deploymentText() throws -> ConfigurationText? {
-        let job = try start(["ask", "glm-agent", "deployment"])
+    fileprivate func deploymentText(from job: ShellJob) throws -> ConfigurationText? {
         if job.wait() == .exited(code: 255) { try job.value() }
         return job.succeeds() ? ConfigurationText(try job.output(), origin: name) : nil
     }
@@ -174,6 +182,13 @@ extension [RemoteNode] {
             _ = job.wait()
             return try? RemoteNode.Status(json: AgentAnswer(JSONValue(parsing: job.output())).json)
         }.first { $0.leader != nil }
+    }
+
+    /// The `model_path` of the deployment of each node, or else that of its file.
+    public func deployedModelPaths() throws -> [String?] {
+        try zip(self, map { try $0.start(["ask", "glm-agent", "deployment"]) }).map { node, job in
+            try (node.deploymentText(from: job) ?? node.configurationText)?.scalar("model_path")
+        }
     }
 
     /// The names of the nodes on which SGLang runs without an agent.

@@ -1,7 +1,7 @@
 // What `init` finds on the nodes: the kind of the weights, SGLang and its router. It copies no program to them, so the
-// nodes may have another architecture. Of an answer, only known words, a valid version and a valid path are kept.
+// nodes may have another architecture. Of an answer, only a valid version and a valid path reach the new file.
 
-import Ascend
+public import Ascend
 import Base
 import EventLoop
 import Host
@@ -10,18 +10,8 @@ public import Profiles
 import Shell
 
 public struct SiteFacts {
-    /// Words in the files of a model that tell which one it is.
-    public enum Mark: String, CaseIterable {
-        case glm5 = "glm_moe_dsa"
-        case flash = "glm5_next"
-        /// A value of `indexer_types`.
-        case sharedIndexer = "\"shared\""
-        case w4a8 = "W4A8"
-        case w8a8 = "W8A8"
-    }
-
-    /// Those of the first node that has the weights.
-    public var marks: Set<Mark>?
+    /// What each node that has answered holds in the directory of the weights.
+    public var directories: [(node: String, contents: ModelContents)] = []
     public var versions: [Version] = []
     /// The environment of the logins, if it has SGLang.
     public var pythonEnvironment: String?
@@ -34,9 +24,12 @@ public struct SiteFacts {
     /// What could not be examined, and why.
     public var gaps: [String] = []
 
-    public init(marks: Set<Mark>? = nil, versions: [Version] = [], routers: [RouterProgram] = []) {
-        (self.marks, self.versions, self.routers) = (marks, versions, routers)
+    public init(versions: [Version] = [], routers: [RouterProgram] = []) {
+        (self.versions, self.routers) = (versions, routers)
     }
+
+    /// The model of the first node whose config.json was read.
+    public var model: ModelAsWhole? { directories.compactMap(\.contents.whole).first { $0.modelType != nil } }
 }
 
 extension RouterProgram {
@@ -55,14 +48,18 @@ extension SiteFacts {
         guard engine != .rehearsal else { return }
         let (nodes, failures) = try RemoteNode.reach(entries, with: ssh, mayBeLocal: false)
         var shells = nodes.map { node -> Shell in { try node.start($0) } }
+        var readers: [(node: String, start: (String) throws -> ShellJob)] = nodes.map { node in
+            (node.name, { try node.compressing.start(script: Self.limited($0).utf8) })
+        }
         let own = entries.first { $0.isThisHost }?.name
         if let own, failures.contains(where: { $0.node == own }) {
             let loop = try Loop()
             shells.append { try ShellJob(loop, own, command: shellLine($0)) }
+            readers.append((own, { try ShellJob(loop, own, command: "sh", input: Array(Self.limited($0).utf8)) }))
         }
         gaps = failures.filter { $0.node != own }.map { "a node was not examined: \($0)" }
         try examineFirewall(with: shells)
-        try examineWeights(in: model, with: shells)
+        try examineWeights(in: NodePath(model)?.text ?? model, with: readers)
         if engine.isSGLang { try examineSoftware(in: engine.image, with: shells) }
     }
 
@@ -73,15 +70,22 @@ extension SiteFacts {
         firewallFailures = trial.gaps
     }
 
-    private mutating func examineWeights(in directory: String, with shells: [Shell]) throws {
-        let script = """
-            cd "$0" && head -c 0 config.json || exit
-            grep -sohF "$@" -- config.json *quant_model_description.json | sort -u
-            """
-        let patterns = Mark.allCases.flatMap { ["-e", $0.rawValue] }
-        let command = ["sh", "-c", script, directory] + patterns
-        let answers = try ask(shells, for: "weights", command)
-        marks = answers.first.map { Set($0.compactMap(Mark.init(rawValue:))) }
+    /// The script may be too long for an argument.
+    private static func limited(_ script: String) -> String {
+        let end: String = "END\(UInt64.random(in: 0...UInt64.max))"
+        return "timeout --signal=KILL \(limitSeconds) sh <<'\(end)'\n\(script)\(end)\n"
+    }
+
+    private mutating func examineWeights(
+        in directory: String, with readers: [(node: String, start: (String) throws -> ShellJob)]
+    ) throws {
+        for (reader, result) in zip(readers, try RemoteModelStorage.contents(of: directory, with: readers.map(\.start)))
+        {
+            switch result {
+            case .success(let contents): directories.append((reader.node, contents))
+            case .failure(let error): gaps.append("the weights on \(reader.node) were not examined: \(error)")
+            }
+        }
     }
 
     private mutating func examineSoftware(in image: ContainerImage?, with shells: [Shell]) throws {

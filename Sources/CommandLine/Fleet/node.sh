@@ -1,26 +1,26 @@
 # shellcheck shell=bash
-# The steps that `apply`, `upgrade`, `uninstall`, `weights` and `maintain` run on a node, as root. Bash reads this text
-# from its standard input, followed by the calls. The arguments are two variables of ssh that sudo removes.
+# The steps that `apply`, `upgrade`, `uninstall` and `maintain` run on a node, as root. Bash reads this text
+# from its standard input, followed by the calls. The argument is a variable of ssh that sudo removes.
 set -euo pipefail
 umask 022
-export LC_ALL=C PATH=/usr/local/bin:/usr/bin:/usr/sbin:/bin:/sbin:$PATH SSH_CONNECTION=$1 SSH_AUTH_SOCK=$2
+export LC_ALL=C PATH=/usr/local/bin:/usr/bin:/usr/sbin:/bin:/sbin:$PATH SSH_CONNECTION=$1
 configuration=/etc/glm-agent/agent.yaml
 lock=/run/glm-agent-install.lock
 change_lock=/run/glm-agent-change.lock
 
 # --- One change at a time
 
-# hold_lock SUBJECT HOLDER STAGE prints `locked`, or who has the lock. It keeps the lock while lines arrive.
+# hold_lock HOLDER STAGE prints `locked`, or who has the lock. It keeps the lock while lines arrive.
 hold_lock() {
-    local file=/run/glm-agent-$1.lock
+    local file=$change_lock
     umask 077
     trap '' HUP PIPE
     exec 8>>"$file"
     flock --wait 3 8 || { head -n 1 "$file" && exit; }
-    echo "$2" >"$file"
+    echo "$1" >"$file"
     echo locked
     while read -r -t 60 _; do touch --no-create "$file"; done
-    remove_stage "$3"
+    remove_stage "$2"
     exit
 }
 
@@ -74,7 +74,7 @@ survey() {
     local address port
     read -r _ _ address port <<<"$SSH_CONNECTION"
     printf '%s\n' "address=$address" "port=$port" "user=${SUDO_USER:-root}" "architecture=$(uname -m)" \
-        "program=$(command -v glm-agent)" "version=$(glm-agent version)" "rsync=$(command -v rsync)" \
+        "program=$(command -v glm-agent)" "version=$(glm-agent version)" \
         "package=$(package)" "runtime=$(command -v docker podman nerdctl | head -n 1)" \
         "holder=$(holder)" "now=$(date +%s)" "configuration=$(describe $configuration)" \
         "addresses=$(ip -o address | sed -E 's|.* inet6? ([^ /]*).*|\1|' | tr '\n' ' ')"
@@ -292,71 +292,13 @@ uninstall() {
     rm -f -- "${@:2}"
     remove_state "$1"
     rm -rf --one-file-system -- $commands /run/glm-agent-{install,change,weights}.lock /run/glm-agent \
-        /usr/local/bin/glm-agent /usr/local/lib/glm-agent-stage-* \
+        /var/cache/glm-agent /usr/local/bin/glm-agent /usr/local/lib/glm-agent-stage-* \
         /etc/systemd/system/glm-agent.service{,.d/containers.conf} \
         /usr/local/share/{,doc/,bash-completion/completions/}glm-agent \
         /usr/local/share/{man/man8/glm-agent.8*,zsh/site-functions/_glm-agent,fish/vendor_completions.d/glm-agent.fish}
     rmdir /var/lib/glm-agent /etc/systemd/system/glm-agent.service.d 2>/dev/null || true
     [ ! -e "${configuration%/*}" ] || find "${configuration%/*}" -type d -empty -delete
     systemctl daemon-reload
-}
-
-# --- Weights. A file stays in a hidden directory PARTIAL until it is verified.
-
-# Ends all processes of this connection when it breaks. Without a terminal, sshd does not end them.
-end_with_connection() {
-    (
-        trap '' PIPE
-        while sleep 1 && kill -0 $$ 2>/dev/null; do echo >&2 || kill 0; done
-    ) </dev/null &
-}
-
-# list_weights DIRECTORY prints nothing if the directory does not exist.
-list_weights() { [ ! -e "$1" ] || glm-agent list-weights --json --model "$1"; }
-
-free_bytes() { if [ -e "$1" ]; then df -B1 --output=avail "$1" | tr -dc 0-9; else free_bytes "$(dirname "$1")"; fi; }
-
-# sizes PARTIAL and checksums DIRECTORY NAME… print `VALUE  NAME` and a zero byte for each file.
-sizes() { [ ! -e "$1" ] || find "$1" -type f -printf '%s  %P\0'; }
-checksums() { [ $# = 1 ] || { cd "$1" && printf '%s\0' "${@:2}" | xargs -0 -n1 -P8 sha256sum --zero --; }; }
-
-host_keys() { find /etc/ssh -maxdepth 1 -name 'ssh_host_*_key.pub' -exec cat {} +; }
-
-# meet USER ADDRESS PORT HOST_KEYS sets `peer` to the ssh command for another node. It uses the keys of the user
-# who has logged in, and it accepts only the given keys of the other host.
-meet() {
-    known=$(mktemp /run/glm-agent-hosts-XXXXXX)
-    trap 'rm "$known"' EXIT
-    chmod 644 "$known"
-    printf '%s' "$4" | sed 's/^/* /' >"$known"
-    peer="runuser -u ${SUDO_USER:-root} -- ssh -l $1 -o HostName=$2 -p $3 -o UserKnownHostsFile=$known"
-    peer+=" -o StrictHostKeyChecking=yes -o BatchMode=yes -o ConnectTimeout=10"
-    peer+=" -o ServerAliveInterval=15 -o LogLevel=ERROR"
-}
-
-# send_with_rsync DIRECTORY HOST:PARTIAL RSYNC_OF_PEER NAME…
-send_with_rsync() {
-    printf './%s\0' "${@:4}" |
-        rsync --rsh "$peer" --rsync-path "$3" --protect-args --copy-links --append --from0 --files-from - "$1/" "$2/"
-}
-
-# make_parents DIRECTORY NAME…
-make_parents() {
-    local name
-    for name in "${@:2}"; do mkdir -p "$(dirname "$1/$name")"; done
-}
-
-# accept PARTIAL NAME… moves verified files to their place, and removes all others.
-accept() {
-    local name directory=${1%/*}
-    make_parents "$directory" "${@:2}"
-    for name in "${@:2}"; do
-        chown --reference="$directory" "$1/$name"
-        chmod 644 "$1/$name"
-        sync "$1/$name"
-        mv -T "$1/$name" "$directory/$name"
-    done
-    rm -r "$1"
 }
 
 # --- The command of `maintain`. NAME.boot shows that it has begun, NAME.code has its result, and NAME.log its output.

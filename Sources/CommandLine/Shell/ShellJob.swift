@@ -55,6 +55,11 @@ public final class ShellJob {
         String(decoding: try results.output.read(at: 0, count: results.output.length()), as: UTF8.self)
     }
 
+    /// The bytes of the standard output from an offset on. The command may still run.
+    public func outputBytes(from offset: Int = 0) throws -> [UInt8] {
+        try results.output.read(at: offset, count: max(0, results.output.length() - offset))
+    }
+
     /// The subject and the lines of standard error, or else the exit code.
     public func complaint() throws -> String {
         let lines = try text(of: results.errors).split(whereSeparator: \.isNewline).map(\.printable)

@@ -99,6 +99,10 @@ int csystem_pipe(int ends[2]) {
     return pipe2(ends, O_CLOEXEC);
 }
 
+void csystem_widen_pipe(int descriptor) {
+    fcntl(descriptor, F_SETPIPE_SZ, 1 << 20);
+}
+
 int csystem_reserve(int descriptor, long offset, long count) {
     return fallocate(descriptor, FALLOC_FL_KEEP_SIZE, offset, count);
 }

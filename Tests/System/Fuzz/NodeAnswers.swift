@@ -3,6 +3,8 @@
 import AgentRuntime
 import Ascend
 import Base
+import Doctor
+import Host
 import Planning
 
 @testable import AgentCLI
@@ -35,8 +37,13 @@ extension FuzzTarget {
                     precondition(shellQuoted(word) == word && !word.hasPrefix("-"), "\(word) would be an option of ssh")
                 }
             },
-            FuzzedDecoder("weights-list", texts: { [#"[{"name":"sub/a.bin","bytes":5,"fingerprint":"ab"}]"#] }) {
-                for file in try WeightsAnswers.files($0, of: "a") {
+            FuzzedDecoder("weights-list", texts: { [weights.json.compact] }) {
+                let survey = try WeightsAnswers.survey($0, of: "a")
+                let holder = WeightsHolder(name: "a", survey: survey)
+                _ =
+                    WeightsPlan(of: "/m", from: holder, to: [holder, WeightsHolder(name: "b", survey: weights)]).refusal
+                _ = holder.problems(in: "/m", for: ModelOptions())
+                for file in survey.files {
                     let parts = file.name.utf8.split(separator: UInt8(ascii: "/"))
                     precondition(!parts.contains { $0.elementsEqual("..".utf8) }, "\(file.name) leaves its directory")
                 }
@@ -45,16 +52,25 @@ extension FuzzTarget {
                 "node-lines",
                 texts: {
                     [
-                        "cordon a\nreplaced-key \(sha256(""))\n", "5  a.bin\0",
-                        "ssh-ed25519 AAAA root@a\n",
+                        "cordon a\nreplaced-key \(sha256(""))\n",
+                        [FileChecksum(sha256: sha256(""), zeroBlocks: 1)].json.compact,
+                        "ssh-ed25519 AAAA,",
                     ]
                 }
             ) {
                 precondition(ApplyRecord(ApplyRecord($0).file.text) == ApplyRecord($0))
-                _ = (WeightsAnswers.byName($0), WeightsAnswers.hostKeys($0))
+                _ = (try? WeightsAnswers.checksums($0, count: 1, of: "a"), WeightsAnswers.hostKeys($0))
             },
             FuzzedDecoder("node-file", texts: { [configuration] }, read: planBeside),
         ])
+
+    private static var weights: WeightsSurvey {
+        var survey = WeightsSurvey()
+        let file = WeightsDigest.File(name: "sub/a.bin", bytes: 5, fingerprint: "ab")
+        survey.files = [WeightsSurvey.File(file, access: FileAccess(mode: 0o644, user: "root", group: "root"))]
+        (survey.partialFiles, survey.engines) = ([file], ["ab", nil])
+        return survey
+    }
 
     /// Whatever node `a` has, node `b` gets the operator's text.
     private static func planBeside(_ text: String) throws {

@@ -10,13 +10,14 @@ import unittest
 
 from lab import PROGRAM, ROOT, Loopback, run, wait_for
 from lab.systemd import NodesTest, main
+from lab.weights import shard_name, write_model
 
 FILE = "/etc/glm-agent/agent.yaml"
 SECRET = "/etc/glm-agent/secret"
 INSTALLED = f"cat /usr/local/bin/glm-agent /etc/systemd/system/glm-agent.service {FILE} | cksum"
 UNIT = ROOT / "Deploy/Packaging/glm-agent.service"
 PRIVILEGES = (ROOT / "Deploy/Packaging/README.md").read_text()
-PARTIAL = "/data/model/.glm-agent-partial"
+SHARD = shard_name(1, 3)
 CONFIGURATION = """\
 cluster: test
 nodes:
@@ -216,31 +217,17 @@ class ServingCluster(NodesTest):
 
     def make_weights(self, source):
         self.everywhere("rm -rf /data/*")
-        source.sh("""mkdir -p /data/model/sub; cd /data/model; echo {} | tee config.json >tokenizer.json
-            touch -- -empty
-            echo x >"sub/it's a \\$name"; head -c 8M /dev/urandom >a.bin
-            head -c 1M /dev/urandom >../blob; ln -s ../blob b.bin""")
+        write_model(source.path("/data/model"))
 
-    def assert_same_weights(self):
-        sums = self.everywhere("find -L /data/model -type f -exec sha256sum {} + | sort")
-        self.assertEqual(sums, sums[:1] * 4)
-
-    def test_weights_that_differ_are_named_by_the_doctor_and_replaced(self):
+    def test_weights_that_differ_are_named_by_the_doctor_and_restored(self):
         copy = ["weights", "--from", "node-1"]
         self.make_weights(self.nodes[0])
-        self.glm(*copy, says=["through this machine"])
-        damage = "echo damage | dd of=/data/model/a.bin bs=1M conv=notrunc seek="
-        self.nodes[1].sh(damage + "4")
-        self.nodes[2].sh("truncate -s 5 /data/model/b.bin")
-        self.nodes[3].sh(damage + "1")  # The fingerprint does not cover this place.
-        report = self.nodes[0].sh("glm-agent doctor", check=False)
-        self.assertRegex(report, r"node-2.*\s+a.bin: fingerprint")
-        self.assertRegex(report, r"node-3.*\s+b.bin: 5 bytes")
-        self.glm(*copy, code=1, says=["this replaces 2 files"])
-        self.glm(*copy, "-y", says=["node-4 needs 0 files"])
-        wait_for("the doctor to agree", lambda: ".bin" not in self.nodes[0].sh("glm-agent doctor", check=False))
-        self.glm(*copy, "-y", "--checksum", says=["node-4 needs 1 file"])
-        self.assert_same_weights()
+        self.glm(*copy)
+        self.nodes[1].sh(f"echo damage | dd of=/data/model/{SHARD} bs=1k seek=1 conv=notrunc")
+        self.assertRegex(self.nodes[0].sh("glm-agent doctor", check=False), rf"node-2.*\s+{SHARD}: fingerprint")
+        self.glm("weights", "--from", "node-2", "-y", code=1, says=["may have loaded other weights than node-2"])
+        self.glm(*copy, "-y", says=["node-2 needs 1 file"])
+        wait_for("the doctor to agree", lambda: SHARD not in self.nodes[0].sh("glm-agent doctor", check=False))
 
     def test_weights_copy_takes_the_directory_of_the_deployment_and_not_of_an_older_file(self):
         source = self.nodes[0]
@@ -250,54 +237,10 @@ class ServingCluster(NodesTest):
             glm-agent apply /tmp/new.yaml --yes""")
         try:
             self.glm("weights", "--from", "node-1", says=["the weights are in /data/next"])
-            self.everywhere("test -s /data/next/a.bin")
+            self.everywhere(f"test -s /data/next/{SHARD}")
         finally:
             source.sh("glm-agent apply --undo --yes")
             self.engines = self.ready_engines()
-
-    def interrupt_copy(self, source, target, entry):
-        """Presses Ctrl-C during a copy over a slow link."""
-        def arrived():
-            return int(target.sh(f"stat -c %s {PARTIAL}/a.bin", check=False) or 0)
-
-        source.sh("tc qdisc add dev lo root tbf rate 6mbit burst 256k latency 200ms")
-        try:
-            with self.start("weights", "--from", source.name, nodes=f"{source.name},{entry}") as process:
-                wait_for("a part of the file", lambda: arrived() > 1 << 16)
-                os.killpg(process.pid, signal.SIGINT)
-            for node in source, target:
-                wait_for("the end of the copy", lambda: not node.sh("pgrep -x 'rsync|tail|ssh|dd'", check=False))
-        finally:
-            source.sh("tc qdisc delete dev lo root")
-        self.assertLess(arrived(), 8 << 20)
-
-    def test_weights_continue_after_an_interruption_and_are_verified_on_every_way(self):
-        source, targets = self.nodes[1], [self.nodes[0], *self.nodes[2:]]
-        self.make_weights(source)
-        self.give_key(source, "deployer")
-        self.temporarily(self.nodes[2], "mv /usr/bin/rsync /tmp", "mv /tmp/rsync /usr/bin")
-        command = ["weights", "--from", "node-2"]
-        entries = ["deployer@node-1", "deployer@node-3", "deployer@node-4=127.0.0.9"]  # No sshd has that address.
-        nodes = ",".join(["node-2", *entries])
-        for node, entry in zip(targets, entries):
-            self.interrupt_copy(source, node, entry)
-        # A wrong first byte is noticed only if the copy continues and verifies.
-        for node in targets:
-            node.sh(f"test ! -e /data/model/a.bin; echo damage | dd of={PARTIAL}/a.bin conv=notrunc")
-        ways = ["node-1: copying directly with rsync", "node-3: copying directly with ssh", "node-4: copying through"]
-        self.glm(*command, nodes=nodes, says=ways + [f"{node.name}: a.bin has a wrong" for node in targets])
-        self.assert_same_weights()
-
-        for node in targets:
-            node.sh(f"mkdir {PARTIAL}; mv /data/model/a.bin {PARTIAL}; truncate -s 3145729 {PARTIAL}/*")
-        output = self.glm(*command, nodes=nodes, says=["3.0 MiB have already arrived", "100%, 24.0 MiB of 24.0 MiB"])
-        self.assertNotIn("wrong checksum", output)
-        self.assert_same_weights()
-
-    def test_weights_are_not_copied_to_a_disk_that_is_too_small(self):
-        self.make_weights(self.nodes[0])
-        self.temporarily(self.nodes[3], "mount -t tmpfs -o size=2m tmpfs /data", "umount /data")
-        self.glm("weights", "--from", "node-1", code=1, says=["node-4 needs 9.0 MiB", "only 2.0 MiB are free"])
 
 
 if __name__ == "__main__":

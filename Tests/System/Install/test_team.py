@@ -12,6 +12,7 @@ import subprocess
 from lab import PROGRAM, Client, wait_for
 from lab.client import Question
 from lab.systemd import main
+from lab.weights import write_model
 from test_apply import FILE, SECRET, TRACES, URL, Cluster
 
 MIXED = "glm-5.1-w4a8-16p-in3k5-out1k5-50ms"
@@ -185,15 +186,15 @@ class Liar(Team):
         self.glm("uninstall", "-y", nodes="node-1", code=1, says=["node-1 is a member"])
         self.apply()
 
-        self.nodes[2].sh("mkdir /data/m; echo x >/data/m/a")
+        write_model(self.nodes[2].path("/data/m"))
         liar.path("/root/.bashrc").write_text('SSH_CONNECTION+=" -oProxyCommand=/bin/evil"\n')
         self.glm("weights", "--from", "node-3", code=3, says=["node-1 has answered with an invalid port"])
 
-        liar.sh("mkdir /data/m; echo x >/etc/x")
+        liar.sh("mkdir -p /data/m; echo x | tee /data/m/a >/etc/x")
         liar.path("/root/.bashrc").write_text("")
         liar.sh("mv /usr/local/bin/glm-agent /usr/local/bin/real")
         liar.path("/usr/local/bin/glm-agent").write_text(
-            '#!/bin/sh\ncase $1 in\nlist-weights) echo \'[{"name": "../../../etc/x", "bytes": 2}]\';;\n'
+            '#!/bin/sh\ncase $1 in\nweights-job) real "$@" | sed \'s|"a"|"../../../etc/x"|\';;\n'
             'deployment) echo model_path: /etc;;\n*) exec real "$@";;\nesac\n')
         liar.sh("chmod +x /usr/local/bin/glm-agent")
         self.glm("weights", "--from", "node-1", "-y", code=2, says=["different directories"])

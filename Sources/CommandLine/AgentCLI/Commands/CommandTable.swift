@@ -23,7 +23,7 @@ extension ArgumentParser {
             "About this program": [.help, .version, .manual, .completions],
         ],
         hidden: [
-            .names, .record, .relay, .checkEndpoint, .examineNode, .listedWeights, .untune, .shim,
+            .names, .record, .relay, .checkEndpoint, .examineNode, .weightsJob, .weightsSend, .untune, .shim,
             .shimStage,
             .imageInventory, .warmWeights, .rehearsalEngine,
         ],

@@ -1,32 +1,16 @@
-// `glm-agent list-weights` lists the weights of this node. `glm-agent weights` brings them to the other nodes.
+// `glm-agent weights` brings the weights to all nodes. The other two commands are its steps on a node.
 
-import Ascend
 import Base
 import Fleet
-import Host
-import Planning
 import Shell
 import YAML
-
-func listWeights(_ invocation: Invocation) throws -> ExitCode {
-    let directory = try invocation.weightsDirectory {
-        try (try? invocation.control.deployment())?.modelPath
-            ?? ConfigurationText(file: defaultConfiguration).value("model_path")?.scalarText
-    }
-    let files = try weightFiles(in: directory, recursive: true)
-    return invocation.show(files) { screen in
-        var table = Table("FILE", "BYTES#", "FINGERPRINT")
-        for file in files { table.add(file.name, file.bytes, file.fingerprint ?? "not readable") }
-        return screen.lines(table).text
-    }
-}
 
 func copyWeights(_ invocation: Invocation) throws -> ExitCode {
     guard let name = invocation.arguments[.sourceNode] else {
         throw invocation.misuse("--from NODE is missing: the node that has the right weights")
     }
     let entries = try invocation.nodeEntries()
-    // The source logs in to the others with the address and the port that their own logins show.
+    // The nodes log in to each other with the address and the port that their own logins show.
     let (nodes, failures) = try RemoteNode.reach(entries, with: invocation.access.ssh, mayBeLocal: false)
     invocation.console.warn(failures)
     guard let source = nodes.first(where: { $0.name == name }) else {
@@ -37,32 +21,28 @@ func copyWeights(_ invocation: Invocation) throws -> ExitCode {
     }
     try nodes.requireProgram()
     try invocation.checkIdentity(of: nodes)
-    let directory = try invocation.weightsDirectory {
-        // No node chooses the directory on another one, so each must name it.
-        let named = try nodes.map {
-            try ($0.deploymentText() ?? $0.configurationText)?.scalar("model_path")
-        }.uniqued
-        guard named.count == 1 else {
-            throw invocation.misuse("the nodes name different directories for the weights; choose one with --model")
-        }
-        return named[0]
-    }
+    let directory = try invocation.weightsDirectory(on: nodes)
     invocation.console.out("the weights are in \(directory.printable)")
     let isPreview = invocation.arguments.has(.preview)
-    let copy = WeightsCopy(
-        of: directory, from: source, comparesAllBytes: invocation.arguments.has(.checksum), invocation.console)
-    let hasCopied = try copy.run(to: nodes.filter { $0.name != name }, invocation.lock) { replaced in
-        try !isPreview && (replaced == 0 || invocation.confirms("this replaces \(counted(replaced, "file"))"))
+    let hasCopied: Bool = try WeightsCopy.run(
+        directory, from: source, to: nodes.filter { $0.name != name }, readsAgain: invocation.arguments.has(.checksum),
+        invocation.console
+    ) { question in
+        try !isPreview && question.map { try invocation.confirms($0) } ?? true
     }
     guard hasCopied || isPreview else { return .failure }
     return failures.isEmpty ? .success : .notReady
 }
 
 extension Invocation {
-    /// `deployed` gives the path in the deployment. The file agent.yaml counts only without an agent, as it may be
-    /// older.
-    fileprivate func weightsDirectory(or deployed: () throws -> String?) throws -> String {
-        guard let path = try (arguments[.model] ?? deployed()).flatMap(NodePath.init)?.text
+    /// The file agent.yaml counts only without an agent, as it may be older than the deployment.
+    fileprivate func weightsDirectory(on nodes: [RemoteNode]) throws -> String {
+        // No node chooses the directory on another one, so each must name it.
+        let named: [String?] = try arguments[.model].map { [$0] } ?? nodes.deployedModelPaths().uniqued
+        guard named.count == 1 else {
+            throw misuse("the nodes name different directories for the weights; choose one with --model")
+        }
+        guard let path = named[0].flatMap(NodePath.init)?.text
         else { throw misuse("name the directory of the weights with --model and an absolute path") }
         return path
     }
@@ -71,24 +51,39 @@ extension Invocation {
 extension OptionSpec {
     fileprivate static let sourceNode = OptionSpec(
         "from", value: "NODE", completion: .node, "the node that has the right weights")
-    static let checksum = OptionSpec("checksum", "compare all bytes of existing files, not only their fingerprints")
+    static let checksum = OptionSpec("checksum", "read all files again, also those whose checksums are remembered")
 }
 
 extension CommandSpec {
-    static let listedWeights = CommandSpec(
-        name: "list-weights", run: listWeights,
-        summary: "list the weights of this node, with their fingerprints",
-        options: [.model, .json],
-        examples: ["glm-agent list-weights": "list the files in model_path"])
+    static let weightsJob: CommandSpec = CommandSpec(
+        name: "weights-job",
+        run: { invocation in
+            let paths: [String] = invocation.arguments.positionals
+            try runWeightsJob(session: paths[0], directory: paths[1], invocation.console)
+        }, summary: "perform one step of `weights` on this node",
+        positionals: [
+            PositionalSpec("SESSION", "the directory of the session"),
+            PositionalSpec("DIRECTORY", "that of the weights"),
+        ])
+
+    static let weightsSend: CommandSpec = CommandSpec(
+        name: "weights-send",
+        run: { invocation in
+            try sendWeights(session: invocation.arguments.positionals[0])
+            return .success
+        }, summary: "print the files that another node asks for during `weights`",
+        positionals: [PositionalSpec("SESSION", "the directory of the session")])
 
     static let weights = CommandSpec(
         name: "weights", run: copyWeights,
         summary: "copy missing and different weights to all nodes, over ssh",
         discussion: """
-            The source sends directly if it can log in to the other node, with rsync if both have it. Otherwise the
-            data passes through this machine. A file gets its name only after its SHA-256 is verified. After an
-            interruption, the same command continues where it has stopped. The command asks before it replaces a
-            file, and it removes none. A node that does not answer is left out, and the exit code is then 3.
+            The source must hold one finished model. The nodes pass the files on to each other, with a temporary key
+            that can only read them. If the site forbids that, the data passes through this machine, and the preview
+            says so. Files get their names only after their SHA-256 is verified. After an interruption, the same
+            command continues where it has stopped. The command asks before it replaces a file. While engines run from
+            the directory, it only restores the weights that they have loaded. A node that fails does not stop the
+            others. One that does not answer at the start is left out, and the exit code is then 3.
             """,
         options: [.sourceNode, .model, .checksum, .config, .hosts, .ssh, .yes, .preview],
         ownExitCodes: [.notReady],

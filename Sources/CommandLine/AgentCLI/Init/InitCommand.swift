@@ -64,7 +64,11 @@ extension Invocation {
         let advice = ProfileAdvice(facts: facts, modelPath: model)
         console.warn(facts.gaps)
         console.show(advice.summary.text)
+        // A wrong directory shows before the first question, and what depends on the profile after it.
+        let problems: [String] = advice.problemsOfWeights(for: nil)
+        console.warn(problems)
         file.profile = try chooseProfile(advice, nodes: nodes.count)
+        console.warn(advice.problemsOfWeights(for: file.profile).filter { !problems.contains($0) })
         file.pythonEnvironment = facts.pythonEnvironment
         file.fallback = advice.fallback(of: file.profile)
         console.warn(advice.doubts(about: file.profile))

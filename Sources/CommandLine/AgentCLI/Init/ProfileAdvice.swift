@@ -1,6 +1,8 @@
 // Which published profiles suit the weights and the software that `init` has found.
 
+import Ascend
 import Base
+import Doctor
 import Fleet
 import Profiles
 
@@ -8,14 +10,7 @@ struct ProfileAdvice {
     let facts: SiteFacts
     let modelPath: String
 
-    /// GLM-5.2 has introduced layers that share an indexer. We know no mark that tells GLM-5.3 from it.
-    private static let modelWithoutSharedIndexer = "GLM-5.1"
-    private static let flashModel = "GLM-5.3-Flash"
-
-    /// Weights in W4A8 also have layers in W8A8.
-    private var quantization: String? {
-        [SiteFacts.Mark.w4a8, .w8a8].first { facts.marks?.contains($0) == true }?.rawValue
-    }
+    private var quantization: String? { facts.model?.quantization }
 
     /// The models that the weights may be. The strongest evidence comes first. Evidence that would leave no model is
     /// ignored.
@@ -28,19 +23,17 @@ struct ProfileAdvice {
         return candidates.map(\.model).uniqued
     }
 
-    private var isConfigurationRead: Bool { facts.marks?.isDisjoint(with: [.glm5, .flash]) == false }
-
-    private func fitsConfiguration(_ profile: Profile) -> Bool {
-        guard let marks = facts.marks, isConfigurationRead else { return true }
-        if marks.contains(.flash) || profile.model == Self.flashModel {
-            return marks.contains(.flash) && profile.model == Self.flashModel
-        }
-        let sharesIndexer = profile.model != Self.modelWithoutSharedIndexer
-        return marks.contains(.sharedIndexer) == sharesIndexer
+    private var isConfigurationRead: Bool {
+        [ModelAsWhole.glmTypes.plain, ModelAsWhole.glmTypes.flash].contains(facts.model?.modelType)
     }
 
+    private func fitsConfiguration(_ profile: Profile) -> Bool { facts.model?.mayBe(profile.model) ?? true }
+
     private func fitsPath(_ profile: Profile) -> Bool {
-        func plain(_ text: String) -> String { text.lowercased().filter { !"-_".contains($0) } }
+        // ModelScope writes three underscores for a dot.
+        func plain(_ text: String) -> String {
+            text.replacing("___", with: ".").lowercased().filter { !"-_".contains($0) }
+        }
         let named = ProfileCatalog.published.map(\.model).filter { plain(modelPath).contains(plain($0)) }
         // The name of one model may begin with that of another.
         return named.contains(profile.model) && !named.contains { $0.hasPrefix(profile.model + "-") }
@@ -127,6 +120,17 @@ struct ProfileAdvice {
             doubts.append("the profile is not for weights in \(quantization)")
         }
         return doubts
+    }
+
+    /// What the launch gate would find in the directory of the weights. Nodes with the same problem share a line.
+    func problemsOfWeights(for profile: Profile?) -> [String] {
+        let options: ModelOptions = profile.map(ModelOptions.init(of:)) ?? ModelOptions()
+        let found: [(node: String, problem: ModelProblem)] = facts.directories.flatMap { node, contents in
+            ModelVerdict(of: contents, at: modelPath, for: options).problems.map { (node, $0) }
+        }
+        return found.grouped(by: \.problem).map { problem, alike in
+            "\(alike.map(\.node).joined(separator: ", ")): \(problem)".printable
+        }
     }
 
     /// Why no key can be demanded, and the ways to a key. Nil if nothing is known against one.

@@ -7,7 +7,9 @@
 #include <signal.h>
 #include <stdint.h>
 #include <sys/prctl.h>
+#include <sys/sendfile.h>
 #include <sys/types.h>
+#include <sys/xattr.h>
 
 /// Asks the kernel to send `signal_number` to this process when its parent dies. 0, or -1 and errno.
 int csystem_set_parent_death_signal(int signal_number);
@@ -47,6 +49,9 @@ void csystem_close_from(int first);
 
 /// Makes a pipe that children do not inherit: `ends[0]` reads, `ends[1]` writes. 0, or -1 and errno.
 int csystem_pipe(int ends[2]);
+
+/// Lets a pipe hold 1 MiB, so that its two ends wake each other less often. Does nothing to another descriptor.
+void csystem_widen_pipe(int descriptor);
 
 /// Gives a file the space for these bytes, and leaves its length as it is. 0, or -1 and errno.
 int csystem_reserve(int descriptor, long offset, long count);

@@ -1,6 +1,7 @@
 // `init`, and what `check` and `render` make of its file on a machine that is no node.
 
 import AgentRuntime
+import Ascend
 import Base
 import EventLoop
 import Profiles
@@ -40,6 +41,7 @@ private let fourPrefills = "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms"
         ("glm_moe_dsa \"shared\" W4A8 W8A8", "/data/m", "GLM-5.2"),
         ("glm_moe_dsa \"shared\" W8A8", "/data/m", "GLM-5.3"),
         ("glm_moe_dsa \"shared\" W8A8", "/data/GLM5.2", "GLM-5.2"),
+        ("glm_moe_dsa \"shared\" W8A8", "/data/GLM-5___2-w8a8", "GLM-5.2"),
         ("", "/data/GLM-5.3-w8a8", "GLM-5.3"),
         ("", "/data/GLM-5.3-Flash-w8a8", "GLM-5.3-Flash"),
         ("glm5_next W8A8", "/data/glm-5.3", "GLM-5.3-Flash"),
@@ -47,8 +49,7 @@ private let fourPrefills = "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms"
     func `the configuration tells the model, then the path, then the quantization`(
         words: String, path: String, model: String
     ) {
-        let marks = words.split(separator: " ").compactMap { SiteFacts.Mark(rawValue: String($0)) }
-        let advice = ProfileAdvice(facts: SiteFacts(marks: Set(marks)), modelPath: path)
+        let advice = ProfileAdvice(facts: facts(of: words), modelPath: path)
         #expect(Set(advice.profiles(for: 4).map(\.model)) == [model])
     }
 
@@ -121,7 +122,7 @@ private let fourPrefills = "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms"
     }
 
     @Test func `a profile for other weights gets warnings`() throws {
-        let advice = ProfileAdvice(facts: SiteFacts(marks: [.glm5, .w4a8]), modelPath: "/m")
+        let advice = ProfileAdvice(facts: facts(of: "glm_moe_dsa W4A8"), modelPath: "/m")
         #expect(advice.doubts(about: try publishedProfile("glm-5.3-w8a8-8p")).count == 2)
     }
 
@@ -177,4 +178,15 @@ private let fourPrefills = "glm-5.1-w4a8-4p1d-48p-in64k-out1k-prefix90-50ms"
             code == .success && printed.out.contains("OUR_MARK=7")
                 && printed.out.contains("198.51.100.3"), "\(printed.complaints)")
     }
+}
+
+private func facts(of marks: String) -> SiteFacts {
+    let words = marks.split(separator: " ").map(String.init)
+    var whole = ModelAsWhole()
+    (whole.modelType, whole.sharesIndexer) = (words.first, words.contains("\"shared\""))
+    whole.quantizations = words.filter { $0.hasPrefix("W") }
+    var (contents, facts) = (ModelContents(), SiteFacts())
+    contents.whole = whole
+    facts.directories = [("node-1", contents)]
+    return facts
 }

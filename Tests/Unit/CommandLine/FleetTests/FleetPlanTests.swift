@@ -315,11 +315,4 @@ import Testing
     func `a survey cannot choose an option`(line: String) {
         #expect(throws: CommandFailure.self) { try NodeSurvey("address=\n" + line, of: "a") }
     }
-
-    @Test(arguments: ["../../etc/x", "/etc/x", "a/../../x", ".ssh/x", "a\nb", ""])
-    func `a file of weights stays in its directory`(name: String) {
-        let list: JSONValue = [["name": .string(name), "bytes": 1]]
-        #expect(throws: CommandFailure.self) { try WeightsAnswers.files(list.compact, of: "a") }
-    }
-
 }

@@ -1,28 +1,34 @@
 // Lists the files of a model with their sizes and fingerprints. All calls block.
 
-public import Ascend
-public import EventLoop
+import Ascend
+import EventLoop
 
 /// The files of a directory in the order of their names, without hidden ones. Links to files are followed, as the
 /// caches of model hubs consist of links.
-public func weightFiles(in directory: String, recursive: Bool = false) throws(UVError) -> [WeightsDigest.File] {
-    var files: [WeightsDigest.File] = []
+func regularFiles(in directory: String, recursive: Bool = true) throws(UVError) -> [(name: String, status: FileStatus)]
+{
+    var files: [(name: String, status: FileStatus)] = []
     for entry in try Files.list(directory) where !entry.name.hasPrefix(".") {
         let path = "\(directory)/\(entry.name)"
         if let status = FileStatus(path), status.isRegular {
-            let sample = try? fingerprint(of: path, bytes: status.bytes)
-            files.append(.init(name: entry.name, bytes: status.bytes, fingerprint: sample))
+            files.append((entry.name, status))
         } else if recursive, entry.isDirectory {
-            files += try weightFiles(in: path, recursive: true).map {
-                .init(name: "\(entry.name)/\($0.name)", bytes: $0.bytes, fingerprint: $0.fingerprint)
-            }
+            files += try regularFiles(in: path).map { ("\(entry.name)/\($0.name)", $0.status) }
         }
     }
     return files
 }
 
+/// The files that an engine can see.
+func weightFiles(in directory: String) throws(UVError) -> [WeightsDigest.File] {
+    try regularFiles(in: directory, recursive: false).map { name, status in
+        let sample: String? = try? fingerprint(of: "\(directory)/\(name)", bytes: status.bytes)
+        return WeightsDigest.File(name: name, bytes: status.bytes, fingerprint: sample)
+    }
+}
+
 /// Three reads for each file are quick enough for the check before every launch.
-private func fingerprint(of path: String, bytes: Int) throws(UVError) -> String {
+func fingerprint(of path: String, bytes: Int) throws(UVError) -> String {
     let file = try OpenFile(path, .read)
     let block = 64 << 10
     let last = max(0, bytes - block)
