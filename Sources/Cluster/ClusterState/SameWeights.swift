@@ -5,13 +5,16 @@ public import Base
 import Planning
 
 extension ReplicatedState {
+    /// The running instances that have loaded known weights from the path of the deployment.
+    public var instancesWithCurrentPath: [Instance] {
+        running.filter { $0.weights != nil && deployment(ofRevision: $0.revision)?.modelPath == deployment?.modelPath }
+    }
+
     /// The instances beside which a group may not start with these weights. Empty if one of them has the same: groups
     /// that were adopted with different weights must not keep each other from every repair.
     public func instances(withOtherWeightsThan identity: String?, beside group: GroupName) -> [Instance] {
-        guard let identity, let path: String = deployment?.modelPath else { return [] }
-        let others: [Instance] = running.filter {
-            $0.name != group && $0.weights != nil && deployment(ofRevision: $0.revision)?.modelPath == path
-        }
+        guard let identity else { return [] }
+        let others: [Instance] = instancesWithCurrentPath.filter { $0.name != group }
         return others.contains { $0.weights == identity } ? [] : others
     }
 }

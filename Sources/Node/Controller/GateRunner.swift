@@ -76,10 +76,8 @@ struct GateRunner: Sendable {
         let subject = rules.subject(of: group)
         var gate = gates[group.name] ?? LaunchGate(subject: subject)
         if gate.subject != subject { gate = LaunchGate(subject: subject) }
-        // Another group may have started with other weights since the last examination.
-        if gate.obstacles == [],
-            !cluster.state.instances(withOtherWeightsThan: gate.weights, beside: group.name).isEmpty
-        {
+        // Another group may have shown other weights since the last examination.
+        if gate.obstacles == [], WeightsAgreement(cluster: cluster).rival(of: gate, among: gates) != nil {
             gate.findings = nil
         }
         let next = rules.nextExamination(of: gate, needsFreshResult: needsFreshResult)
@@ -172,7 +170,7 @@ struct GateRunner: Sendable {
         gate.files = group.nodes.first.flatMap { files[$0] }
         gate.weights = gate.files?.identity
         findings.insert(
-            contentsOf: agreement.findings(for: group, with: files, gates: gates),
+            contentsOf: agreement.findings(for: gate, with: files, among: gates),
             at: findings.prefix { $0.effect == .blocks }.count)
         // Only a group whose last examination knew of scripts waits for the scripts of other groups.
         let waitOfOther = gate.scripts == nil ? nil : waitForRunningScripts(beside: group.name, at: cluster.now)

@@ -23,26 +23,43 @@ struct WeightsAgreement: ClusterReader {
         return all
     }
 
+    /// A group with other weights that the group of this gate would serve with.
+    func rival(of gate: LaunchGate, among gates: [GroupName: LaunchGate]) -> (
+        group: Assignment, weights: String?, runs: Bool
+    )? {
+        let name: GroupName = gate.subject.group.name
+        if let other: Instance = state.instances(withOtherWeightsThan: gate.weights, beside: name).first {
+            return (other.assignment, other.weights, true)
+        }
+        // No group that serves may end for a new directory that differs between the groups.
+        guard gate.weights != nil, gate.subject.isRunning, state.instancesWithCurrentPath.isEmpty else { return nil }
+        return gates.sorted { $0.key < $1.key }.map(\.value).first {
+            $0.subject.group.name != name && $0.subject.isRunning && $0.subject.deployment == state.revision
+                && $0.weights ?? gate.weights != gate.weights
+        }.map { ($0.subject.group, $0.weights, false) }
+    }
+
     /// A finding for each node that differs, if rank 0 does. The doctor compares the other ranks with that one.
     func findings(
-        for group: Assignment, with files: [NodeID: [WeightsDigest.File]], gates: [GroupName: LaunchGate]
+        for gate: LaunchGate, with files: [NodeID: [WeightsDigest.File]], among gates: [GroupName: LaunchGate]
     ) -> [GateFinding] {
-        guard let own: [WeightsDigest.File] = group.nodes.first.flatMap({ files[$0] }),
-            let other: Instance = state.instances(withOtherWeightsThan: own.identity, beside: group.name).first,
-            let path: String = state.deployment?.modelPath
+        guard let (other, weights, runs) = rival(of: gate, among: gates), let path: String = state.deployment?.modelPath
         else { return [] }
-        let differing: [NodeID] = group.nodes.filter { files[$0] != nil && files[$0]?.identity != other.weights }
+        let differing: [NodeID] = gate.subject.group.nodes.filter { files[$0] != nil && files[$0]?.identity != weights }
         let copies: [[WeightsDigest.File]?] =
             [gates[other.name]?.files] + other.nodes.map { self.files(of: $0, in: cluster.examinations[$0]) }
-        let loaded: [WeightsDigest.File]? = copies.lazy.compactMap { $0 }.first { $0.identity == other.weights }
-        let names: [String] = loaded?.differences(from: own) ?? []
+        let theirs: [WeightsDigest.File]? = copies.lazy.compactMap { $0 }.first { $0.identity == weights }
+        let names: [String] = theirs?.differences(from: gate.files ?? []) ?? []
         let more: String = names.count > 1 ? " and \(names.count - 1) more" : ""
         let evidence: String =
-            "the weights in \(path) on \(Self.list(differing)) differ from those that \(other.name) has loaded on "
-            + Self.list(other.nodes) + (names.first.map { " (\($0)\(more))" } ?? "")
+            "the weights in \(path) on \(Self.list(differing)) differ from those that \(other.name) "
+            + "\(runs ? "has loaded" : "would load") on \(Self.list(other.nodes))"
+            + (names.first.map { " (\($0)\(more))" } ?? "")
         let remedy: String =
-            "restore them with glm-agent weights --from NODE; or run glm-agent stop, give all nodes the same weights, "
-            + "and run glm-agent start"
+            runs
+            ? "restore them with glm-agent weights --from NODE; or run glm-agent stop, give all nodes the same "
+                + "weights, and run glm-agent start"
+            : "run glm-agent weights --from NODE --model \(path) with a node that has the right ones"
         return differing.map { GateFinding(.blocks, .weights, node: $0, evidence: evidence, remedy: remedy) }
     }
 

@@ -1,5 +1,6 @@
 // Examines the nodes of a file that no agent runs yet. The questions and the checks are those of the launch gate.
 
+import Ascend
 public import Base
 public import ClusterState
 public import Doctor
@@ -86,6 +87,17 @@ public struct FileExamination: Sendable {
             if !scope.examinesHosts { part.nodes.removeAll { !found.silent.contains($0.node) } }
             return part.gate(accepting: deployment.policy.gateExceptions)
         }
-        return findings.filter { $0.effect == .blocks }.uniqued
+        return (findings + differences(in: found)).filter { $0.effect == .blocks }.uniqued
+    }
+
+    /// Groups with different weights do not start together.
+    private func differences(in found: ClusterExamination) -> [GateFinding] {
+        let masters: [NodeID] = groups.filter { deployment.gateScope(of: $0)?.examinesHosts == true }.map {
+            $0.nodes[0]
+        }
+        var part: ClusterExamination = found.part(of: masters)
+        let identities: [String] = part.answered.compactMap { $0.found.inventory.weights.value?.files.identity }
+        if Set(identities).count < 2 { part.nodes = [] }
+        return part.gate(accepting: deployment.policy.gateExceptions).filter { $0.check == .weights }
     }
 }

@@ -57,6 +57,22 @@ import Testing
         cluster.settle()
     }
 
+    @Test func `no group ends for a new directory that differs between the groups`() throws {
+        var cluster = try cluster()
+        cluster.settleAndRest()
+        let running = cluster.processes
+        var deployment = try #require(try cluster.machine(0).state.deployment)
+        deployment.modelPath = "/models/new"
+        for index in 2...3 { cluster.simulation.hosts[index].defect = Self.hasOtherWeights }
+        #expect(try cluster.ask(0, .propose(.apply(deployment, Strategy(isAtOnce: true)))).isAccepted)
+        cluster.pass(.seconds(40))
+        #expect(cluster.processes == running)
+        #expect(try cluster.status(0).rollout?.waits?.contains("would load") == true)
+
+        for index in 0...1 { cluster.simulation.hosts[index].defect = Self.hasOtherWeights }
+        cluster.wait(.seconds(120)) { $0.processes(of: "decode-0").contains { $0.shard.generation.value == 2 } }
+    }
+
     @Test func `an operator can accept the difference`() throws {
         var cluster = try cluster(
             differing: [2, 3], gate: .check(accepting: [GateException(check: .weights)], always: false))

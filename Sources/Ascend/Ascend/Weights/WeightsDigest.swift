@@ -45,7 +45,7 @@ public struct WeightsDigest: Codable, Hashable, Sendable {
 extension [WeightsDigest.File] {
     private static let companions: Set<String> = [
         "config.json", "quant_model_description.json", "tokenizer.json", "tokenizer.model", "tokenizer_config.json",
-        "vocab.json", "merges.txt", "chat_template.jinja",
+        "vocab.json", "merges.txt", "chat_template.jinja", "model.safetensors.index.json",
     ]
 
     /// The files that prefill and decode must have in common. Each of them makes the tokens of a prompt by itself, so
