@@ -7,21 +7,21 @@ import Synchronization
 /// Nobody waits for the thread, not even the end of the program.
 public final class ThreadJob: Sendable {
     private let work: @Sendable () -> any Sendable
-    private let value = Mutex<(any Sendable)?>(nil)
+    private let value: Mutex<(any Sendable)?> = Mutex(nil)
 
     public init(_ work: @escaping @Sendable () -> any Sendable) { self.work = work }
 
     public var result: (any Sendable)? { value.withLock { $0 } }
 
     public func start() throws(UVError) {
-        let retained = Unmanaged.passRetained(self)
-        var thread = pthread_t()
-        let code = pthread_create(
+        let retained: Unmanaged<ThreadJob> = Unmanaged.passRetained(self)
+        var thread: pthread_t = pthread_t()
+        let code: Int32 = pthread_create(
             &thread, nil,
             { pointer in
                 guard let pointer else { return nil }
-                let job = Unmanaged<ThreadJob>.fromOpaque(pointer).takeRetainedValue()
-                let result = job.work()
+                let job: ThreadJob = Unmanaged<ThreadJob>.fromOpaque(pointer).takeRetainedValue()
+                let result: any Sendable = job.work()
                 job.value.withLock { $0 = result }
                 return nil
             }, retained.toOpaque())

@@ -27,7 +27,7 @@ public final class FleetLock {
         let open = nodes.filter { node in !holds.contains { $0.node.name == node.name } }.sorted {
             $0.name < $1.name
         }
-        let call = shellLine(["hold_lock", Self.holder(running: command), stage]) + "\n"
+        let call: String = shellLine(["hold_lock", Self.holder(running: command), stage]) + "\n"
         // If two commands begin together, the first node lets one of them go on.
         for part in [open.prefix(1), open.dropFirst()] {
             let new = try part.map {

@@ -1,6 +1,7 @@
 """`weights` on nodes with a real sshd. `Tests/run weights` runs these tests."""
 
 import os
+import pathlib
 import re
 import signal
 import tempfile
@@ -115,8 +116,8 @@ class Judgement(Site):
     def test_under_an_engine_only_its_own_weights_are_restored(self):
         self.copy()
         self.until_the_end(
-            self.nodes[2], "ln -s m /data/link; sleep 0.1; systemd-run -q -u engine "
-            "bash -c 'sleep 100; :' sglang.launch_server --model-path=/data/link", "systemctl stop engine")
+            self.nodes[2], "mkdir /data/inner; sleep 0.1; systemd-run -q -u engine -p BindPaths=/data/m:/data/inner "
+            "bash -c 'sleep 100; :' sglang.launch_server --model-path=/data/inner", "systemctl stop engine")
         sound = self.source.sh(SUMS)
         write_model(self.source.path("/data/m"), revision=1)
         self.copy("--yes", code=1, says=["engines on node-3 run from /data/m, and have loaded other weights"])
@@ -145,6 +146,13 @@ class Access(Site):
             read = f"/usr/sbin/runuser -u {user} cat /data/m/tokenizer.json 2>/dev/null || true"
             self.assertEqual(self.everywhere(read), [text] * 4)
         self.assertEqual(self.nodes[3].sh("stat -c '%a %U' /data/m /data/m/config.json"), "700 deployer\n640 deployer")
+
+    def test_a_directory_of_one_group_does_not_become_files_of_another(self):
+        self.source.sh("chgrp deployer /data/m; chmod 750 /data/m; chgrp visitor /data/m/*")
+        self.nodes[1].sh("mkdir -m 755 /data/m")
+        self.nodes[2].sh("install -d -m 750 -g visitor /data/m")
+        self.copy()
+        self.assertEqual(self.everywhere("stat -c %a /data/m/config.json"), ["644", "600", "600", "644"])
 
     def test_the_key_reads_only_the_weights_and_ends_with_a_killed_command(self):
         process = self.start_slow_copy()
@@ -241,6 +249,18 @@ class Faults(Site):
         self.nodes[1].sh("fallocate -l 4M /data/other")
         self.assertRegex(process.communicate()[0], "node-2: write to .*no space left")
         self.assert_equal_files(self.nodes[2:])
+
+    def test_a_node_that_fails_does_not_take_the_key_from_a_shared_home(self):
+        home = self.enterContext(tempfile.TemporaryDirectory(dir=self.storage))
+        for directory in self.storage, home:
+            os.chmod(directory, 0o755)
+        for node in self.nodes:
+            self.configure_sshd(node, f"StrictModes no\\nAuthorizedKeysFile {home}/keys /etc/ssh/key.pub")
+        process = self.start_slow_copy()
+        self.nodes[2].sh("kill $(pgrep -f '^bash -s') $(pgrep -x glm-agent)")
+        self.assertRegex(process.communicate()[0], "node-3: .*\n  The other nodes have the weights")
+        self.assert_equal_files([self.nodes[1], self.nodes[3]])
+        self.assertEqual("".join(path.read_text() for path in pathlib.Path(home).iterdir()), "")
 
     def test_a_source_that_changes_during_the_copy_gives_no_file_its_name(self):
         process = self.start_slow_copy()

@@ -47,8 +47,19 @@ public struct DirectoryAccess: Codable, Hashable, Sendable {
     }
 
     private var entries: [Entry] = []
-    /// The bits of those who can get into the directory of the model.
-    private var reach: UInt32 = 0o777
+    /// Those on the way to the directory of the model, also where links lead through them.
+    private var barriers: [Barrier] = []
+
+    /// A directory that only its owner may pass, and maybe its group.
+    private struct Barrier: Codable, Hashable, Sendable {
+        let user: String
+        let group: String?
+
+        init?(_ access: FileAccess) {
+            guard access.mode & 0o001 == 0 else { return nil }
+            (user, group) = (access.user, access.mode & 0o010 == 0 ? nil : access.group)
+        }
+    }
 
     public init() {}
 
@@ -58,17 +69,13 @@ public struct DirectoryAccess: Codable, Hashable, Sendable {
             let path: String = name.hasPrefix("/") ? name : "\(directory)/\(name)"
             return FileStatus(path).map { Entry(path: name, access: FileAccess(of: path, $0)) }
         }
-        reach = Self.reach(of: directory)
+        barriers = Self.barriers(before: directory)
     }
 
-    /// The bits of those who may pass all directories of the path.
-    private static func reach(of directory: String) -> UInt32 {
-        let all: [String] = parents(of: directory) + parents(of: resolvedPath(directory) ?? directory)
-        return reach(through: all.compactMap { FileStatus($0)?.permissions })
-    }
-
-    private static func reach(through modes: [UInt32]) -> UInt32 {
-        modes.reduce(0o777) { $0 & ($1 & 0o001 != 0 ? 0o777 : $1 & 0o010 != 0 ? 0o770 : 0o700) }
+    private static func barriers(before directory: String) -> [Barrier] {
+        (parents(of: directory) + parents(of: resolvedPath(directory) ?? directory)).compactMap { path in
+            FileStatus(path).flatMap { Barrier(FileAccess(of: path, $0)) }
+        }
     }
 
     /// Makes the missing directories of `name` like those of the source. Existing ones stay as they are.
@@ -83,10 +90,13 @@ public struct DirectoryAccess: Codable, Hashable, Sendable {
 
     /// The bits that a file may keep in this directory. If only a directory protects it on the source, and that one is
     /// open here, the file itself must be closed.
-    func mask(for name: String, below directory: String) -> UInt32 {
-        let inner: [String] = parents(of: name).dropLast()
-        let atSource: UInt32 =
-            reach & Self.reach(through: entries.filter { inner.contains($0.path) }.map(\.access.mode))
-        return atSource | ~Self.reach(of: inner.last.map { "\(directory)/\($0)" } ?? directory)
+    func mask(for file: WeightsSurvey.File, below directory: String) -> UInt32 {
+        let inner: [String] = parents(of: file.name).dropLast()
+        let atSource: [Barrier] =
+            barriers + entries.filter { inner.contains($0.path) }.compactMap { Barrier($0.access) }
+        let here: [Barrier] = Self.barriers(before: inner.last.map { "\(directory)/\($0)" } ?? directory)
+        return atSource.filter { !here.contains($0) }.reduce(0o777) {
+            $0 & ($1.group == file.access.group ? 0o770 : 0o700)
+        }
     }
 }

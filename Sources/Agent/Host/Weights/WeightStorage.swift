@@ -54,7 +54,9 @@ public final class WeightStorage {
             if let gap { return completion(.unknown(gap)) }
             waiting[path, default: []].append(completion)
             guard waiting[path]?.count == 1 else { return }
-            let read = { @Sendable [files, earlier] in Self.read(path, files, request.scope, earlier: earlier) }
+            let read: @Sendable () -> Fact<Reading> = { [files, earlier] in
+                Self.read(path, files, request.scope, earlier: earlier)
+            }
             run("the files in \(path)", within: limits.files, read) { [self] in
                 earlier = $0.value
                 for completion in waiting.removeValue(forKey: path) ?? [] { completion($0.map(\.digest)) }
@@ -70,8 +72,9 @@ public final class WeightStorage {
             let versions: [String?] = try (["."] + Files.list(place).map(\.name)).map {
                 FileStatus("\(place)/\($0)")?.version
             }
-            let hash = files.text("\(path)/config.json").map { sha256($0) }
-            var digest = WeightsDigest(path: path, files: try weightFiles(in: place), configurationHash: hash)
+            let hash: Fact<String> = files.text("\(path)/config.json").map { sha256($0) }
+            var digest: WeightsDigest = WeightsDigest(
+                path: path, files: try weightFiles(in: place), configurationHash: hash)
             if let earlier, earlier.digest.path == path, earlier.digest.files == digest.files,
                 earlier.versions == versions, let contents: ModelContents = earlier.digest.contents,
                 contents.whole?.absence == nil, !contents.defects.contains(where: { $0.kind == .unreadable })
@@ -96,7 +99,7 @@ public final class WeightStorage {
         let timeout = Fact<Value>.unknown(Gap(.timedOut, subject, "no answer within \(limit.wholeSeconds)"))
         late = late.filter { $0.value.result == nil }
         guard late[subject] == nil else { return loop.soon { completion(timeout) } }
-        let job = ThreadJob(work)
+        let job: ThreadJob = ThreadJob(work)
         do throws(UVError) {
             try job.start()
         } catch {

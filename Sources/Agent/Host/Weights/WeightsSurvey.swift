@@ -93,19 +93,21 @@ public struct WeightsDirectory: Sendable {
 
     /// Those of agents and of scripts, also in containers, and under any name of the directory.
     private func runningEngines() -> [(identity: String?, start: Double)] {
-        guard let place: String = resolvedPath(path) else { return [] }
+        guard let place: FileIdentity = FileIdentity(of: path + "/.") else { return [] }
         let uptime: Double = ProcFile.rows("/proc/uptime").first?.first.flatMap { Double($0) } ?? 0
         let boot: Double = Double(Loop.wallTime.millisecondsSinceEpoch) / 1000 - uptime
         return ProcessTable().entries.compactMap { process in
             let words: [String] = process.arguments.flatMap { $0.split(separator: "=", maxSplits: 1).map(String.init) }
-            let paths: [String] = zip(words, words.dropFirst()).filter { $0.hasPrefix("--") && $1.hasPrefix("/") }.map(
-                \.1)
+            let paths: [String] = zip(words, words.dropFirst()).compactMap { flag, value in
+                if flag.hasPrefix("--"), value.hasPrefix("/") { return "root\(value)" }
+                return flag.hasPrefix("--model") ? "cwd/\(value)" : nil
+            }.map { "/proc/\(process.processID)/\($0)/." }
             guard !paths.isEmpty else { return nil }
             let environment: [String] = process.environment
             let isEngine: Bool =
                 words.prefix(4).contains { $0.contains("sglang") } && !words.contains { $0.contains("bench") }
                 || environment.contains { $0.hasPrefix("GLM_AGENT_SHARD=") }
-            guard isEngine, paths.contains(where: { resolvedPath($0) == place }) else { return nil }
+            guard isEngine, paths.contains(where: { FileIdentity(of: $0) == place }) else { return nil }
             let prefix: String = WeightsDigest.identityVariable + "="
             let identity: String? = environment.first { $0.hasPrefix(prefix) }.map {
                 String($0.dropFirst(prefix.count))

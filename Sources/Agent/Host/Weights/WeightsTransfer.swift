@@ -33,6 +33,8 @@ public struct StreamBreak: Error {}
 
 extension WeightsDirectory {
     private static let bufferBytes: Int = 256 << 10
+    /// One sync of a whole shard would look like a stall on a slow disk.
+    private static let syncBytes: Int = 256 << 20
 
     /// Writes the remembered checksums to the disk.
     public func saveChecksums() throws { try cache.save() }
@@ -118,8 +120,14 @@ extension WeightsDirectory {
         }
         var stream: ChecksumStream = ChecksumStream()
         try Self.pass(output.descriptor, output.path, upTo: file.bytes, &stream) { _ in progress.add(bytes: 0) }
+        var unsynced: Int = 0
         try Self.pass(input, "from ssh", upTo: file.bytes, &stream) { bytes in
             try output.writeAll(bytes)
+            unsynced += bytes.count
+            if unsynced >= Self.syncBytes {
+                try output.sync()
+                unsynced = 0
+            }
             progress.add(bytes: bytes.count)
         }
         guard stream.count == file.bytes else { throw StreamBreak() }
@@ -139,7 +147,7 @@ extension WeightsDirectory {
         for file in files {
             try source.makeDirectories(parents(of: file.name).dropLast().last ?? "", below: path)
             var access: FileAccess = file.access
-            access.mode &= source.mask(for: file.name, below: path)
+            access.mode &= source.mask(for: file, below: path)
             try access.apply(to: "\(partial)/\(file.name)")
         }
         for (file, checksum) in zip(files, checksums) {

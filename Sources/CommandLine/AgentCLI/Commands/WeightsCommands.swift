@@ -21,7 +21,7 @@ func copyWeights(_ invocation: Invocation) throws -> ExitCode {
     }
     try nodes.requireProgram()
     try invocation.checkIdentity(of: nodes)
-    let directory = try invocation.weightsDirectory(on: nodes)
+    let directory: String = try invocation.weightsDirectory(on: nodes)
     invocation.console.out("the weights are in \(directory.printable)")
     let isPreview = invocation.arguments.has(.preview)
     let hasCopied: Bool = try WeightsCopy.run(

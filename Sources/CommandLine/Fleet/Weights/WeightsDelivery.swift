@@ -15,6 +15,8 @@ struct WeightsDelivery {
     /// The files that have arrived with a wrong checksum in the last round.
     private var wrong: [Int: [String]] = [:]
     private var wrongRounds: [Int: Int] = [:]
+    /// The node from which each has last read.
+    private var upstreams: [Int: Int] = [:]
     private var detours: [Int: ShellJob] = [:]
 
     private var files: [WeightsSurvey.File] { plan.source.survey.files }
@@ -124,7 +126,8 @@ struct WeightsDelivery {
         case .stop(let node): sessions[node].stopJob()
         case .giveUp(let node, let reason): sessions[node].fail(reason)
         case .fetch(let node, let upstream):
-            var command: String = access.login(to: upstream)
+            let isRetry: Bool = upstreams.updateValue(upstream, forKey: node) == upstream && sessions[node].isBroken
+            var command: String = (isRetry ? "sleep 3; " : "") + access.login(to: upstream)
             // No byte passes this machine unless the preview has said so.
             if access.links.contains(where: { $0.node == node && $0.detour != nil }) {
                 (detours[node], command) = try access.startDetour(from: upstream, to: node)

@@ -98,8 +98,9 @@ struct WeightsPlan {
             let zeros: Int =
                 (source.checksums[old.name]?.zeroBlocks ?? 0)
                 - (target.holder.checksums[old.name]?.zeroBlocks ?? 1 << 51)
-            // Another revision may have a few more rows of zeros.
-            let hasHoles: Bool = zeros >= (new.digest == old.digest ? 1 : 16)
+            // A few blocks also come from another revision, or from damage in a tensor of zeros on the target.
+            let isConfirmed: Bool = targets.contains { $0.holder.checksums[old.name] == source.checksums[old.name] }
+            let hasHoles: Bool = zeros >= (new.digest == old.digest && !isConfirmed ? 2 : 16)
             guard new.isDefective || hasHoles else { continue }
             let (name, other): (String, String) = (old.name, target.holder.name)
             return CommandFailure(

@@ -34,6 +34,7 @@ final class WeightsSession {
 
     var name: String { node.name }
     var isBusy: Bool { answer == nil && failure == nil }
+    var isBroken: Bool { if case .broken = answer { true } else { false } }
     var hasEnded: Bool { dialogue.hasEnded }
 
     /// Sends a line that gets no answer.

@@ -28,7 +28,8 @@ session() {
 end_session() {
     set +e
     trap '' HUP INT PIPE TERM
-    exec 7>&-
+    exec 7>&- 9<"$run"
+    flock --wait 10 9
     [ -z "$key_file" ] || edit_keys revoke "$key_file" "$name" "$made"
     # Opening a FIFO releases the programs that wait for its other end.
     for fifo in "$run"/relay-*; do [ ! -p "$fifo" ] || : <>"$fifo"; done
@@ -81,24 +82,32 @@ key_files() {
     done
 }
 
-# without_keys FILE NAME removes the lines of that session, and those of sessions that were killed. The file is replaced
-# in one step, so a node that shares it never loses another key.
+# rewrite FILE SCRIPT edits a file with sed. Neither a power cut nor a node that shares the file can lose another key.
+rewrite() {
+    local file new
+    file=$(readlink -e "$1") && new=$(mktemp "$file.XXXXXX") || return
+    { cp -a "$file" "$new" && sed "$2" "$file" >"$new" && sync "$new" && mv "$new" "$file"; } ||
+        { rm -f "$new" && return 1; }
+}
+
+# without_keys FILE NAME removes the line of that session, and those of sessions that were killed.
 without_keys() {
-    local file old
-    file=$(readlink -e "$1") || return 0
-    for old in $2 $(grep -o 'glm-agent-weights-[0-9]*$' "$file" | sort -u); do
-        [ "$old" = "$2" ] || [ ! -e "/run/$old" ] || continue
-        ! grep -q " $old\$" "$file" || sed -i "/^restrict,command=.* $old\$/d" "$file" || return
+    local old
+    # shellcheck disable=SC2013  # the names have no spaces
+    for old in $(grep -os 'glm-agent-weights-[0-9]*$' "$1" | sort -u); do
+        [[ $old != "$2" && -e /run/$old ]] || rewrite "$1" "/^restrict,command=.* $old\$/d" || return
     done
 }
 
 # grant FILE NAME LINE prints what it has created. Our line goes first, because the last one may lack its end.
 grant() {
-    without_keys "$1" "$2" || return
-    if [ -s "$1" ]; then
-        sed -i --follow-symlinks "1i $3" "$1"
+    without_keys "$1" none || return
+    if grep -qs " $2\$" "$1"; then
+        return
+    elif [ -s "$1" ]; then
+        rewrite "$1" "1i $3"
     else
-        [ -d "${1%/*}" ] || { mkdir -m 755 "${1%/*}" && echo directory; } || return
+        [ -d "${1%/*}" ] || { (umask 022 && mkdir -p "${1%/*}") && echo directory; } || return
         [ -e "$1" ] || echo file
         (umask 022 && echo "$3" >>"$1")
     fi
@@ -114,10 +123,19 @@ revoke() {
 # edit_keys FUNCTION FILE ARGUMENT… acts as the user in the user's own home, where a file server may refuse root.
 edit_keys() {
     if [ "$user" != root ] && [[ $2 = "$(getent passwd "$user" | cut -d: -f6)"/* ]]; then
-        runuser -u "$user" -- bash -c "$(declare -f without_keys grant revoke); \"\$@\"" bash "$@"
+        runuser -u "$user" -- bash -c "$(declare -f rewrite without_keys grant revoke); \"\$@\"" bash "$@"
     else
         "$@"
     fi
+}
+
+# keep_granted LINE puts the line back if a node that shares the file has ended its session early.
+keep_granted() {
+    exec 9<"$run"
+    while sleep 1 && flock 9 && [ -e "$run/lease" ] && kill -0 $$; do
+        grep -qs " $name\$" "$key_file" || edit_keys grant "$key_file" "$name" "$1" || true
+        flock --unlock 9
+    done
 }
 
 # grant_access PUBLIC_KEY answers with the keys of this host.
@@ -133,6 +151,7 @@ grant_access() {
         key_file=
     done
     [ -n "$key_file" ] || { echo "broken it takes no key: $(tail -n 1 "$run/refusal")" && return; }
+    (keep_granted "$line" </dev/null &>/dev/null 7>&- 8>&- &)
     echo "done $(find /etc/ssh -maxdepth 1 -name 'ssh_host_*_key.pub' -exec cut -d' ' -f1,2 {} + | tr '\n' ,)"
 }
 

@@ -35,11 +35,16 @@ private func refusal(_ source: WeightsHolder, _ targets: WeightsHolder...) -> St
     }
 
     @Test func `a defective file replaces no sound one, but a sound one replaces it`() {
-        let (broken, holed) = (holder("s", revision: "b") { $0.isDefective = true }, holder("s", bytes: "b", zeros: 1))
+        let (broken, holed) = (holder("s", revision: "b") { $0.isDefective = true }, holder("s", bytes: "b", zeros: 2))
         #expect(refusal(broken, holder("t")).contains("is defective on s"))
         #expect(refusal(holed, holder("t")).contains("has zeros on s"))
         #expect(refusal(holder("t"), broken, holed) == "")
-        #expect(refusal(holder("s", revision: "b", zeros: 1), holder("t")) == "")
+        #expect(refusal(holder("s", revision: "b", zeros: 2), holder("t")) == "")
+    }
+
+    @Test func `damage in a tensor of zeros is repaired`() {
+        #expect(refusal(holder("s", zeros: 1), holder("t", bytes: "b")) == "")
+        #expect(refusal(holder("s", zeros: 3), holder("t", bytes: "b"), holder("u", zeros: 3)) == "")
     }
 
     @Test func `under engines only the recorded weights are copied, whatever most nodes have`() {
