@@ -15,9 +15,6 @@ public struct ModelProblem: Hashable, Sendable, CustomStringConvertible {
 }
 
 public struct ModelVerdict {
-    private static let copyAgain: String =
-        "download it again, or run glm-agent weights --from NODE with a node that has it"
-
     private let path: String
     private let contents: ModelContents
     private let options: ModelOptions
@@ -34,11 +31,11 @@ public struct ModelVerdict {
         let ofFiles: [ModelProblem] = defects.grouped(by: \.kind).map { kind, alike in
             ModelProblem(
                 severity: kind == .unreadable ? .unknown : .error,
-                evidence: Self.evidence(of: alike[0]) + Self.also(alike.map(\.file)), remedy: Self.remedy(for: alike[0])
+                evidence: Self.evidence(of: alike[0]) + Self.also(alike.map(\.file)), remedy: remedy(for: alike[0])
             )
         }
         let ofWhole: [ModelProblem] = flaws.grouped { [$0.kind.rawValue, "\($0.isProven)"] }.map { _, alike in
-            let (evidence, remedy): (String, String) = Self.words(for: alike[0])
+            let (evidence, remedy): (String, String) = words(for: alike[0])
             return ModelProblem(
                 severity: isProof(alike[0]) ? .error : .warning, evidence: evidence + Self.also(alike.map(\.file)),
                 remedy: remedy, mayGiveWrongText: ![.noChatTemplate, .noDraftLayer].contains(alike[0].kind))
@@ -61,6 +58,7 @@ public struct ModelVerdict {
             case .noChatTemplate:
                 options.parts.contains(.tokenizer) && options.hasOwnTemplate != true && !isCustomCommand
             case .noDraftLayer: options.parts.contains(.weights) && options.usesDraftLayer == true
+            case .noDescription: options.parts.contains(.quantization) && options.quantization == nil
             case .unfinished, .zeros, .overlap, .gap: options.parts.contains(.weights)
             }
         }
@@ -102,11 +100,15 @@ public struct ModelVerdict {
 
     // MARK: - Sentences
 
+    private var copyAgain: String { "download it again, or run \(copyCommand(for: path)) with a node that has it" }
+
     private func problem(with absence: ModelAbsence) -> ModelProblem {
         let names: String = absence.names.prefix(3).joined(separator: ", ") + (absence.names.count > 3 ? ", …" : "")
         return ModelProblem(
             severity: .error,
-            evidence: absence.names.isEmpty ? "\(path) is empty" : "\(path) holds no model, only \(names)",
+            evidence: absence.names.isEmpty
+                ? "\(path) \(absence.isDirectory ? "is empty" : "is no directory")"
+                : "\(path) holds no model, only \(names)",
             remedy: absence.advice ?? "copy the weights there")
     }
 
@@ -119,14 +121,14 @@ public struct ModelVerdict {
     private static func evidence(of defect: FileDefect) -> String {
         let subject: String = "the \(defect.part.rawValue) file \(defect.file)"
         return switch defect.kind {
-        case .missing: "\(subject) is missing"
+        case .missing: "\(subject) is missing" + (defect.detail.isEmpty ? "" : ": \(defect.detail)")
         case .pointer: "\(subject) is only a git-lfs pointer"
         case .damaged: "\(subject) is damaged: \(defect.detail)"
         case .unreadable: "\(subject) was not examined: \(defect.detail)"
         }
     }
 
-    private static func remedy(for defect: FileDefect) -> String {
+    private func remedy(for defect: FileDefect) -> String {
         switch (defect.kind, defect.part) {
         case (.pointer, _): "run git lfs pull in the directory of the weights"
         case (.unreadable, _): "make the file readable"
@@ -136,7 +138,7 @@ public struct ModelVerdict {
         }
     }
 
-    private static func words(for flaw: ModelFlaw) -> (evidence: String, remedy: String) {
+    private func words(for flaw: ModelFlaw) -> (evidence: String, remedy: String) {
         let (file, detail): (String, String) = (flaw.file, flaw.detail)
         return switch flaw.kind {
         case .unfinished where detail.isEmpty:
@@ -155,14 +157,20 @@ public struct ModelVerdict {
         case .gap: ("the model is incomplete: \(file) names \(detail), which no shard has", copyAgain)
         case .noChatTemplate:
             (
-                "the model has no chat template, so \(flaw.isProven ? "each chat gets" : "chats may get") status 400",
+                "\(detail.isEmpty ? "the model has" : "\(file) is") no chat template, "
+                    + "so \(flaw.isProven ? "each chat gets" : "chats may get") status 400",
                 "add \(file) from the model's repository, or name a template with --chat-template"
             )
+        case .noDescription:
+            ("the shards are those of msModelSlim, but \(file) is missing", copyAgain)
         case .noDraftLayer:
             ("no shard has \(detail), which speculative decoding needs", "use weights with that layer, or turn it off")
         }
     }
 }
+
+/// Without the path, the command would copy the weights of the deployment in force.
+public func copyCommand(for path: String) -> String { "glm-agent weights --from NODE --model \(shellQuoted(path))" }
 
 extension ModelAbsence {
     /// Nil if no model is nearby.

@@ -57,9 +57,9 @@ struct WeightsAgreement: ClusterReader {
             + (names.first.map { " (\($0)\(more))" } ?? "")
         let remedy: String =
             runs
-            ? "restore them with glm-agent weights --from NODE; or run glm-agent stop, give all nodes the same "
+            ? "restore them with \(copyCommand(for: path)); or run glm-agent stop, give all nodes the same "
                 + "weights, and run glm-agent start"
-            : "run glm-agent weights --from NODE --model \(path) with a node that has the right ones"
+            : "run \(copyCommand(for: path)) with a node that has the right ones"
         return differing.map { GateFinding(.blocks, .weights, node: $0, evidence: evidence, remedy: remedy) }
     }
 

@@ -64,9 +64,9 @@ class Short(Site):
     def test_the_nodes_pass_on_one_copy_and_a_second_run_reads_no_file(self):
         write_model(self.source.path("/data/m"), shard_bytes=8 * MIB)
         self.source.sh("""cd /data/m; mkdir sub; touch -- -empty; echo x >"sub/it's a \\$name"
-            mv tokenizer.json ../blob; ln -s ../blob tokenizer.json""")
+            touch "$(printf %0255d 0)"; mv tokenizer.json ../blob; ln -s ../blob tokenizer.json""")
         before = [self.received_by_switch(port) for port in ("port1", "bridge")]
-        self.copy(says=["node-1 → node-2 → node-3", "every node has the 10 files of node-1"])
+        self.copy(says=["node-1 → node-2 → node-3", "every node has the 11 files of node-1"])
         sent, passed = (self.received_by_switch(port) - old for port, old in zip(("port1", "bridge"), before))
         self.assert_equal_files()
         self.assertLess(sent, 27 * MIB)
@@ -75,7 +75,7 @@ class Short(Site):
         self.copy(says=["node-2 needs 0 files", "node-3 needs 0 files"])
         # Only a run that trusts the remembered checksums believes these.
         self.nodes[2].sh(r"""sed -Ei 's/("sha256":"....)..../\1ffff/g' /var/cache/glm-agent/*""")
-        self.copy("--dry-run", says=["node-3 needs 10 files"])
+        self.copy("--dry-run", says=["node-3 needs 11 files"])
         self.copy("--checksum", says=["node-3 needs 0 files"])
 
 
@@ -90,7 +90,7 @@ class Judgement(Site):
             f"touch {SECOND}.aria2": "is unfinished",
             f"rm {SECOND} *.index.json": f"{SECOND} is missing",
             f"dd if=/dev/zero of={SECOND} bs=4k seek=20 count=2 conv=notrunc": "has zeros on node-1",
-            ": >chat_template.jinja": "chat_template.jinja is defective on node-1",
+            "echo Entry not found >chat_template.jinja": "chat_template.jinja is defective on node-1",
             "mkdir glm; mv *.* glm": "such as /data/m/glm",
         }.items():
             with self.subTest(cause):
@@ -107,6 +107,12 @@ class Judgement(Site):
         self.copy(code=1, says=["node-2 needs 0 files", "this replaces 1 file"])
         self.copy("--yes")
         self.assert_equal_files()
+
+    def test_what_is_left_out_is_named(self):
+        self.source.sh(r"cd /data/m; touch $'new\nline' $'\xcb\xf7.txt'")
+        words = ["weights", "--from", "node-1", "--model", "/data/m", "--nodes", "node-1,node-2,visitor@node-3"]
+        output = self.glm(*words, code=3, says=['"new line" is not copied', '.txt" is not copied', "again for node-3"])
+        self.assertNotIn("every node", output)
 
     def test_shards_of_an_older_model_are_no_success(self):
         write_model(self.nodes[1].path("/data/m"), shards=2)
@@ -174,7 +180,8 @@ class Access(Site):
         self.source.sh("kill -KILL $(pgrep -f '^bash -s')")
         self.assertEqual(process.wait(), 1)
         answer = self.nodes[-1].sh(f"""echo '[{{"file": 0, "offset": 0}}]' |
-            ssh -i /tmp/key -o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no {self.source.address} 2>&1""", check=False)
+            ssh -i /tmp/key -o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no \
+            {self.source.address} 2>&1""", check=False)
         self.assertIn("can only read the weights, while", answer)
         self.copy()
         self.assert_equal_files()
@@ -238,7 +245,7 @@ class Faults(Site):
         finally:
             self.network.link(2, "up")
         self.assertEqual(process.returncode, 1)
-        self.assertRegex(output, r"copying \[[#-]{20}\] \d+% of 12.0 MiB, [\d.]+ MiB/s, \d+ \w+ left")
+        self.assertRegex(output, r"copying \[[#-]{20}\] \d+% of 12.0 MiB, [\d.]+ .iB/s, \d+ \w+ left")
         self.assertRegex(output, "node-2: it has stopped answering\n  The other nodes have the weights")
         self.assert_equal_files(self.nodes[2:])
         wait_for("the end of its lease", lambda: self.everywhere(TRACES) == self.traces, 60)

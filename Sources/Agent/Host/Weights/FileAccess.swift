@@ -83,6 +83,7 @@ public struct DirectoryAccess: Codable, Hashable, Sendable {
         for part in parents(of: name) {
             let path: String = directory.isEmpty ? part : "\(directory)/\(part)"
             guard FileStatus(path) == nil else { continue }
+            guard !Files.exists(path) else { throw UVError(errno: ENOENT, operation: "follow the link", subject: path) }
             try Files.makeDirectories(path, permissions: 0o700)
             try entries.first { $0.path == part }?.access.apply(to: path)
         }

@@ -16,8 +16,9 @@ public struct LocalModelStorage: ModelStorage {
             return try Files.list(place).compactMap { entry in
                 guard let status = FileStatus("\(place)/\(entry.name)") else {
                     // A link into a directory that we may not enter can work for the engine.
-                    return errno == EACCES
-                        ? StoredEntry(name: entry.name, isDirectory: false, bytes: 1, modified: 0) : nil
+                    var link: StoredEntry = StoredEntry(name: entry.name, isDirectory: false, bytes: 1, modified: 0)
+                    link.isBroken = errno != EACCES
+                    return link
                 }
                 guard status.isRegular || status.isDirectory else { return nil }
                 return StoredEntry(

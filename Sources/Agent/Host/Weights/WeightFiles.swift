@@ -1,7 +1,9 @@
 // Lists the files of a model with their sizes and fingerprints. All calls block.
 
 import Ascend
+import Base
 import EventLoop
+import Glibc
 
 /// The files of a directory in the order of their names, without hidden ones. Links to files are followed, as the
 /// caches of model hubs consist of links.
@@ -35,4 +37,15 @@ func fingerprint(of path: String, bytes: Int) throws(UVError) -> String {
     var sample: [UInt8] = []
     for offset in [0, last / 2, last] { sample += try file.read(at: offset, count: block) }
     return String(sha256(bytes: sample).prefix(16))
+}
+
+/// The visible names that are not UTF-8, or that have a control character.
+func oddNames(in directory: String) -> [String] {
+    guard let stream: OpaquePointer = opendir(directory) else { return [] }
+    defer { closedir(stream) }
+    return sequence(state: stream) { readdir($0) }.compactMap { entry in
+        let name: String = withUnsafePointer(to: &entry.pointee.d_name.0) { String(cString: $0) }
+        let isOdd: Bool = name.printable != name || name.unicodeScalars.contains("\u{FFFD}")
+        return isOdd && !name.hasPrefix(".") ? name.printable : nil
+    }
 }

@@ -23,6 +23,8 @@ public struct WeightsSurvey: Codable, Hashable, Sendable {
 
     /// With those of subdirectories, and without hidden ones.
     public var files: [File] = []
+    /// The names that are no plain text, made printable. These files are not copied.
+    public var oddNames: [String] = []
     /// What an interrupted copy has left.
     public var partialFiles: [WeightsDigest.File] = []
     public var contents: ModelContents = ModelContents()
@@ -53,6 +55,7 @@ public struct WeightsDirectory: Sendable {
         let engines: [(identity: String?, start: Double)] = runningEngines()
         survey.engines = engines.map(\.identity).uniqued
         for (name, status) in FileStatus(path)?.isDirectory == true ? try regularFiles(in: path) : [] {
+            guard name.printable == name else { continue }
             let facts: ChecksumCache.Entry = describe(name, status)
             var file: WeightsSurvey.File = WeightsSurvey.File(
                 .init(name: name, bytes: status.bytes, fingerprint: facts.fingerprint),
@@ -61,6 +64,8 @@ public struct WeightsDirectory: Sendable {
             file.isLoaded = engines.contains { status.changed < $0.start }
             survey.files.append(file)
         }
+        let directories: [String] = [""] + survey.files.flatMap { parents(of: $0.name).dropLast() }.uniqued
+        survey.oddNames = directories.flatMap { oddNames(in: "\(path)/\($0)") }
         survey.partialFiles = try (Files.exists(partial) ? regularFiles(in: partial) : []).map {
             .init(name: $0.name, bytes: $0.status.bytes, fingerprint: nil)
         }

@@ -153,7 +153,7 @@ extension WeightsDirectory {
         for (file, checksum) in zip(files, checksums) {
             try Files.move("\(partial)/\(file.name)", to: "\(path)/\(file.name)")
             // A download must not continue into the new file.
-            for control in downloadControlFiles(of: file.name) where !files.contains(where: { $0.name == control }) {
+            for control in downloadControlFiles(of: file.name) where Files.exists("\(path)/\(control)") {
                 try Files.remove("\(path)/\(control)")
             }
             let entry: ChecksumCache.Entry? = FileStatus("\(path)/\(file.name)").map {

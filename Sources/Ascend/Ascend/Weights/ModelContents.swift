@@ -48,6 +48,7 @@ public struct ModelAsWhole: Codable, Hashable, Sendable {
 
 /// What a path has in place of a model.
 public struct ModelAbsence: Codable, Hashable, Sendable {
+    public var isDirectory: Bool = true
     /// The first names in the directory.
     public var names: [String] = []
     /// The directories below and beside it that have a model.
@@ -65,6 +66,9 @@ public struct ModelFlaw: Codable, Hashable, Sendable {
         case overlap
         /// No file has the layer or tensor of the detail.
         case gap
+        /// Without the description, SGLang takes the weights of msModelSlim for unquantised ones.
+        case noDescription = "no-description"
+        /// The detail is set if the file is there, and holds something else.
         case noChatTemplate = "no-chat-template"
         /// The layer for speculative decoding is in no file.
         case noDraftLayer = "no-draft-layer"

@@ -6,13 +6,15 @@ public import Base
 extension ModelContents {
     /// Reads a directory, which may be missing.
     public init(of directory: String, in storage: any ModelStorage) throws(PlainError) {
-        let entries: [StoredEntry] = try storage.list(directory) ?? []
+        let listed: [StoredEntry]? = try storage.list(directory)
+        let entries: [StoredEntry] = listed ?? []
         var reader: ModelReader = ModelReader(directory, entries, storage)
         reader.readConfiguration()
         reader.readTokenizer()
         reader.readWeights()
         reader.findDownloads()
         if !entries.holdsPartOfModel { reader.whole.absence = ModelAbsence(at: directory, entries, storage) }
+        reader.whole.absence?.isDirectory = listed != nil
         self = reader.contents
         whole = reader.whole
     }
@@ -77,8 +79,9 @@ private struct ModelReader {
         }
         // SGLang has templates of its own for some models, but none for GLM.
         if !hasChatTemplate {
+            let detail: String = file("chat_template.jinja") == nil ? "" : "it has no Jinja"
             let isGLM: Bool = whole.modelType?.hasPrefix("glm") == true
-            whole.flaws.append(ModelFlaw(.noChatTemplate, "chat_template.jinja", isProven: isGLM))
+            whole.flaws.append(ModelFlaw(.noChatTemplate, "chat_template.jinja", detail, isProven: isGLM))
         }
     }
 
@@ -110,6 +113,9 @@ private struct ModelReader {
         let temporary: [String] = shards.filter { ShardName($0)?.total == 0 }.sorted()
         if indexes.isEmpty, let name: String = temporary.last {
             whole.flaws.append(ModelFlaw(.unfinished, name, isProven: true))
+        }
+        if !contents.isQuantized, shards.contains(where: { $0.hasPrefix("quant_model_weight") }) {
+            whole.flaws.append(ModelFlaw(.noDescription, "quant_model_description.json", isProven: false))
         }
         let earlierDefects: Int = contents.defects.count
         for name in shards.sorted() {
@@ -148,7 +154,7 @@ private struct ModelReader {
     }
 
     private func file(_ name: String) -> ModelFile? {
-        files[name].map { ModelFile("\(directory)/\(name)", bytes: $0.bytes, in: storage) }
+        files[name].flatMap { $0.isBroken ? nil : ModelFile("\(directory)/\(name)", bytes: $0.bytes, in: storage) }
     }
 
     /// An index may name a file in a subdirectory.
@@ -167,6 +173,7 @@ private struct ModelReader {
     ) -> Value? {
         needed.insert(name)
         do {
+            if files[name]?.isBroken == true { throw ModelFile.Fault(kind: .missing, detail: "its link leads nowhere") }
             guard let file: ModelFile = file(name) ?? nestedFile(name) else { throw ModelFile.Fault(kind: .missing) }
             try file.checkPointer()
             return try parse(file)

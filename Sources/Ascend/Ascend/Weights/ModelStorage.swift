@@ -16,6 +16,8 @@ public struct StoredEntry: Hashable, Sendable {
     public let bytes: Int
     /// When it was last written, in seconds since 1970.
     public let modified: Int
+    /// Whether it is a link that leads nowhere.
+    public var isBroken: Bool = false
 
     public init(name: String, isDirectory: Bool, bytes: Int, modified: Int) {
         (self.name, self.isDirectory, self.bytes, self.modified) = (name, isDirectory, bytes, modified)
@@ -47,6 +49,11 @@ public struct ModelFile {
             try checkPointer()
             if path.hasSuffix(".safetensors") { _ = try header() }
             if path.hasSuffix(".json") || bytes == 0 { try checkEnds(of: "}]") }
+            // A failed download saves the page with the error.
+            if path.hasSuffix(".jinja") {
+                let text: [UInt8] = try whole()
+                return !text.contains("{{".utf8) && !text.contains("{%".utf8) || text.starts(with: "<!".utf8)
+            }
             return false
         } catch {
             return error.kind != .unreadable

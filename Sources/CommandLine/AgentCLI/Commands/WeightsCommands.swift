@@ -25,7 +25,8 @@ func copyWeights(_ invocation: Invocation) throws -> ExitCode {
     invocation.console.out("the weights are in \(directory.printable)")
     let isPreview = invocation.arguments.has(.preview)
     let hasCopied: Bool = try WeightsCopy.run(
-        directory, from: source, to: nodes.filter { $0.name != name }, readsAgain: invocation.arguments.has(.checksum),
+        directory, from: source, to: nodes.filter { $0.name != name }, without: failures.map(\.node).uniqued,
+        readsAgain: invocation.arguments.has(.checksum),
         invocation.console
     ) { question in
         try !isPreview && question.map { try invocation.confirms($0) } ?? true
@@ -44,6 +45,11 @@ extension Invocation {
         }
         guard let path = named[0].flatMap(NodePath.init)?.text
         else { throw misuse("name the directory of the weights with --model and an absolute path") }
+        let written: String? =
+            arguments.has(.model) || arguments.has(.hosts) ? nil : try access.file().scalar("model_path")
+        if let other: String = written.flatMap(NodePath.init)?.text, other != path {
+            console.warn(["the cluster runs \(path), but the file names \(other); to copy that, add --model \(other)"])
+        }
         return path
     }
 }

@@ -15,7 +15,10 @@ final class RemoteModelStorage: ModelStorage {
     private static let functions: String = #"""
         answer=$(mktemp) && trap 'rm "$answer"' EXIT
         say() { code=0; "$@" >"$answer" 2>/dev/null || code=$?; echo "$code $(wc -c <"$answer")"; cat "$answer"; }
-        list() { [ -d "$1" ] || return 9; find -L "$1" -mindepth 1 -maxdepth 1 -printf '%y %s %T@ %f\0' || [ -r "$1" ]; }
+        list() {
+            [ -d "$1" ] || return 9
+            find -L "$1" -mindepth 1 -maxdepth 1 -printf '%y %s %T@ %f\0' || [ -r "$1" ]
+        }
         piece() { dd if="$1" bs=1M skip="$2" count="$3" iflag=skip_bytes,count_bytes,fullblock status=none; }
 
         """#
@@ -25,7 +28,7 @@ final class RemoteModelStorage: ModelStorage {
     private var open: [Question] = []
 
     /// Reads the directory of each node. Of nodes with the same names and sizes, only the first is read further.
-    /// - Parameter shells: each starts a script on its node.
+    /// Each of `shells` starts a script on its node.
     static func contents(of directory: String, with shells: [(String) throws -> ShellJob]) throws -> [Result<
         ModelContents, PlainError
     >] {
@@ -97,10 +100,13 @@ final class RemoteModelStorage: ModelStorage {
         guard code == 0 else { throw PlainError("\(directory) cannot be listed") }
         return bytes[...].fields(separatedBy: 0).compactMap { line -> StoredEntry? in
             let words: [Substring] = line.split(separator: " ", maxSplits: 3, omittingEmptySubsequences: false)
-            guard words.count == 4, ["f", "d"].contains(words[0]), !words[3].contains("/"),
+            guard words.count == 4, ["f", "d", "l"].contains(words[0]), !words[3].contains("/"),
                 let size = Int(words[1]), (0..<1 << 50).contains(size), let time = UInt32(words[2].prefix { $0 != "." })
             else { return nil }
-            return StoredEntry(name: String(words[3]), isDirectory: words[0] == "d", bytes: size, modified: Int(time))
+            var entry: StoredEntry = StoredEntry(
+                name: String(words[3]), isDirectory: words[0] == "d", bytes: size, modified: Int(time))
+            entry.isBroken = words[0] == "l"
+            return entry
         }.sorted { $0.name < $1.name }
     }
 

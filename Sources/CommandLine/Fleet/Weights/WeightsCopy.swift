@@ -10,20 +10,22 @@ public import Shell
 
 public struct WeightsCopy {
     private let directory: String
+    private let silent: [String]
     private let console: Console
     private let sessions: WeightsSessions
     /// By the place of their node in `sessions`.
     private var holders: [Int: WeightsHolder] = [:]
 
     /// Copies the directory if `mayCopy` agrees. That gets the reason to ask, if there is one.
-    /// - Parameter readsAgain: whether the remembered checksums are ignored.
+    /// `silent` are the nodes that were left out. With `readsAgain`, the remembered checksums are ignored.
     /// - Returns: the answer of `mayCopy`.
     public static func run(
-        _ directory: String, from source: RemoteNode, to targets: [RemoteNode], readsAgain: Bool, _ console: Console,
+        _ directory: String, from source: RemoteNode, to targets: [RemoteNode], without silent: [String],
+        readsAgain: Bool, _ console: Console,
         if mayCopy: (String?) throws -> Bool
     ) throws -> Bool {
         var copy: WeightsCopy = WeightsCopy(
-            directory: directory, console: console,
+            directory: directory, silent: silent, console: console,
             sessions: try WeightsSessions(source: source, targets: targets, directory: directory))
         defer { copy.sessions.end() }
         return try copy.run(readsAgain: readsAgain, if: mayCopy)
@@ -61,7 +63,11 @@ public struct WeightsCopy {
             "\($0.holder.name) has no equal model until you remove \($0.harmful.joined(separator: ", ")) there"
         }
         try finish(withProblems: surplus, "The other nodes have the weights. ")
-        console.out("every node has the \(counted(plan.source.survey.files.count, "file")) of \(plan.source.name)")
+        let have: String = "the \(counted(plan.source.survey.files.count, "file")) of \(plan.source.name)"
+        console.out(
+            silent.isEmpty
+                ? "every node has \(have)"
+                : "the nodes that answer have \(have); run this again for \(silent.joined(separator: ", "))")
         return true
     }
 
@@ -132,6 +138,10 @@ public struct WeightsCopy {
         }
         let doubts: [ModelProblem] = source.problems(in: directory, for: ModelOptions())
         console.warn(doubts.map { "\(source.name): \($0)" })
+        console.warn(
+            source.survey.oddNames.prefix(5).map {
+                "\(source.name): \"\($0.printable)\" is not copied, because its name is no plain UTF-8; rename it"
+            })
         return doubts
     }
 
@@ -207,14 +217,14 @@ public struct WeightsCopy {
         let bytes: Int = zip(access.links, targets).filter { $0.0.detour != nil }.reduce(0) {
             $0 + $1.1.bytes - $1.1.arrivedBytes
         }
-        let time: String? = try access.measureDetour(first).map {
-            "takes about \(shortDuration(.seconds(min(max(Double(bytes) / $0, 1), 1e9)))) at \(byteSize(Int(min($0, 1e12))))/s"
+        var time: String = "an unknown time"
+        if let rate: Double = try access.measureDetour(first) {
+            let duration: Duration = .seconds(min(max(Double(bytes) / rate, 1), 1e9))
+            time = "about \(shortDuration(duration)) at \(byteSize(Int(min(rate, 1e12))))/s"
         }
-        console.out(
-            "\(sessions[first.node].name) cannot log in to \(sessions[first.upstream].name) with ssh: \(first.detour ?? "")"
-        )
-        console.out(
-            "so \(byteSize(bytes)) for \(detours.map { sessions[$0.node].name }.joined(separator: ", ")) pass through "
-                + "this machine, which \(time ?? "takes an unknown time")")
+        let (node, upstream): (String, String) = (sessions[first.node].name, sessions[first.upstream].name)
+        let names: String = detours.map { sessions[$0.node].name }.joined(separator: ", ")
+        console.out("\(node) cannot log in to \(upstream) with ssh: \(first.detour ?? "")")
+        console.out("so \(byteSize(bytes)) for \(names) pass through this machine, which takes \(time)")
     }
 }

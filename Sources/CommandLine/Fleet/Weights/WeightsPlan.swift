@@ -141,8 +141,8 @@ struct WeightsPlan {
         }
         guard !others.isEmpty else { return nil }
         return CommandFailure(
-            "engines on \(others.map(\.name).uniqued.joined(separator: ", ")) run from \(directory), and \(verb) loaded "
-                + "other weights than \(source.name) has now",
+            "engines on \(others.map(\.name).uniqued.joined(separator: ", ")) run from \(directory), and \(verb) "
+                + "loaded other weights than \(source.name) has now",
             whatToDo:
                 "Nothing was copied. Put new weights into a new directory, and change model_path. To restore the "
                 + "weights, name a node that still has them. To replace them in place, run `glm-agent stop` first.")
@@ -166,6 +166,7 @@ struct WeightsPlan {
 }
 
 func byteSize(_ bytes: Int) -> String {
-    let (unit, name): (Int, String) = bytes < 1 << 30 ? (1 << 20, "MiB") : (1 << 30, "GiB")
+    let (unit, name): (Int, String) =
+        bytes < 1 << 20 ? (1 << 10, "KiB") : bytes < 1 << 30 ? (1 << 20, "MiB") : (1 << 30, "GiB")
     return "\(decimal(Double(bytes) / Double(unit), digits: 1)) \(name)"
 }

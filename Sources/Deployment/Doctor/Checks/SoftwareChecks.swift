@@ -138,7 +138,9 @@ extension Checker {
             case .unknown(let gap): report(node, gap: gap)
             }
         }
-        let remedy = "run glm-agent weights --from NODE with a node that has the right files, and remove surplus files"
+        let remedy: String =
+            "run \(copyCommand(for: digests.first?.value.path ?? "")) with a node that has the right files, and remove "
+            + "surplus files"
         compare(
             .error, "config.json",
             digests.compactMap { node, digest in digest.configurationHash.value.map { (node, $0) }

@@ -92,8 +92,8 @@ private struct Memory: ModelStorage {
 
     private static func index(_ more: String...) -> String {
         let tensors = [("0.a.weight", one), ("1.a.weight", two)] + more.map { ($0, two) }
-        return
-            #"{"metadata": {}, "weight_map": {\#(tensors.map { #""model.layers.\#($0)": "\#($1)""# }.joined(separator: ","))}}"#
+        let members = tensors.map { #""model.layers.\#($0)": "\#($1)""# }.joined(separator: ",")
+        return #"{"metadata": {}, "weight_map": {\#(members)}}"#
     }
 
     private static func judge(_ changes: [String: String?], at path: String = "/data/m") throws -> ModelContents {
@@ -137,6 +137,8 @@ private struct Memory: ModelStorage {
             ([slimIndex: index("0.b.weight", "1.b.weight")], "gap"), ([slimIndex: index("2.a.weight")], ""),
             (["config.json": #"{"num_hidden_layers": 2, "num_nextn_predict_layers": 1}"#], "no-draft-layer"),
             (["chat_template.jinja": nil], "no-chat-template!"), (["chat_template.jinja": ""], "no-chat-template!"),
+            (["chat_template.jinja": "Entry not found"], "no-chat-template!"),
+            (["quant_model_description.json": nil, "quant_model_weights.safetensors": shard("a")], "no-description"),
             (["chat_template.jinja": nil, "config.json": "{}"], "no-chat-template"),
             (["chat_template.jinja": nil, "tokenizer_config.json": #"{"chat_template": null}"#], "no-chat-template!"),
             (["chat_template.jinja": nil, "tokenizer_config.json": #"{"chat_template": [{"name": "a"}]}"#], ""),
