@@ -84,9 +84,9 @@ def doctor(*options):
     return json.loads(run(PROGRAM, "doctor", "--json", *options, check=False).stdout)
 
 
-def errors(directory):
+def errors(directory, severities=("error", "unknown")):
     findings = doctor("--model", directory)["findings"]
-    return " ".join(f["evidence"] for f in findings if f["check"] == 12 and f["severity"] != "ok")
+    return " ".join(f["evidence"] for f in findings if f["check"] == 12 and f["severity"] in severities)
 
 
 def libraries_load(directory):
@@ -107,6 +107,10 @@ def broken_models():
             found = errors(directory)
             expect(f"{name}: the libraries load it", libraries_load(directory), wanted is None)
             expect(f"{name}: the doctor says", wanted if wanted and wanted in found else found or None, wanted)
+    with model({}) as sound, model(CASES["other numbers"][0]) as unwritten:
+        warnings = [errors(directory, ["warning"]) for directory in (sound, unwritten)]
+        expect("GPT-2 has no chat template", "no chat template" in warnings[0], True)
+        expect("only unwritten weights are doubted", ["has zeros" in text for text in warnings], [False, True])
 
 
 def large_model():
