@@ -54,6 +54,21 @@ import Testing
         #expect(wait() == nil)
     }
 
+    @Test(arguments: [("a", 2), ("b", 1)])
+    mutating func `of two groups that have passed the gate with different weights, only one is launched`(
+        weights: String, launched: Int
+    ) {
+        for (group, identity) in [(Self.prefill, "a"), (Self.decode, weights)] {
+            state.end(group.name, by: Fixture.cause(.byOperator))
+            var found = Gate.Examination()
+            found.weights = identity
+            seen.groups[group, default: GroupFacts()].gate = .examined(found)
+            seen.groups[group]?.goneFor = .forever
+        }
+        _ = wait()
+        #expect(state.current.count(where: \.role.isEngine) == launched)
+    }
+
     @Test mutating func `a finding that arrives just before the next launch is not lost`() {
         state.end("decode-0")
         let place = RankPlace(NodeRank(1), on: Self.last)
