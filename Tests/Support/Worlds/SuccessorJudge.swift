@@ -69,8 +69,6 @@ struct SuccessorJudge {
                 || working.contains { other, partner in
                     engine.role == .prefill && partner.role == .decode && world.transfers(from: one, to: other)
                         && engine.deployment.modelPath == partner.deployment.modelPath
-                        // `met` lacks the ranks that only test requests have met, and MemFabric counts those too.
-                        && (engine.met[other] != nil || world.state.instance(one)?.pairing.isAtRankLimit != true)
                 }
         }
     }

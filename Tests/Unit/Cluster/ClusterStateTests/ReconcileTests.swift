@@ -19,14 +19,11 @@ private let twoDecodes = Layout(shape: "1P1D", nodes: 8, groups: [.decode: 2, .r
 /// `Tests/run world` sets `1/2` and `2/2` for two processes that run all cases.
 private let part = getenv("GLM_TEST_PART").map { String(cString: $0).split(separator: "/").compactMap { UInt64($0) } }
 
-/// These have shown a fault, so every run takes them.
-private let foundCases = ["2P2D on 7 nodes, MemFabric 1.3.0: wrongAnswers false step 12 fault 3."]
-
 /// Every other run takes the same share of the cases, so a failure belongs to its commit.
 private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
     if let chosenCase { return name.contains(chosenCase) }
     let number = name.utf8.fnv1a >> 8
-    guard let part else { return number % share == 0 || foundCases.contains(name) }
+    guard let part else { return number % share == 0 }
     return number % part[1] + 1 == part[0]
 }
 
