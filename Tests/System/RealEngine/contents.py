@@ -84,9 +84,11 @@ def doctor(*options):
     return json.loads(run(PROGRAM, "doctor", "--json", *options, check=False).stdout)
 
 
-def errors(directory, severities=("error", "unknown")):
-    findings = doctor("--model", directory)["findings"]
-    return " ".join(f["evidence"] for f in findings if f["check"] == 12 and f["severity"] in severities)
+def errors(directory, expected=("no chat template", "has zeros", "those of msModelSlim")):
+    """All findings of check 12, except the warnings that GPT-2 and the sparse files must get."""
+    findings = [f for f in doctor("--model", directory)["findings"] if f["check"] == 12 and f["severity"] != "ok"]
+    return " ".join(f["evidence"] for f in findings
+                    if f["severity"] != "warning" or not any(words in f["evidence"] for words in expected))
 
 
 def libraries_load(directory):
@@ -108,7 +110,7 @@ def broken_models():
             expect(f"{name}: the libraries load it", libraries_load(directory), wanted is None)
             expect(f"{name}: the doctor says", wanted if wanted and wanted in found else found or None, wanted)
     with model({}) as sound, model(CASES["other numbers"][0]) as unwritten:
-        warnings = [errors(directory, ["warning"]) for directory in (sound, unwritten)]
+        warnings = [errors(directory, expected=()) for directory in (sound, unwritten)]
         expect("GPT-2 has no chat template", "no chat template" in warnings[0], True)
         expect("only unwritten weights are doubted", ["has zeros" in text for text in warnings], [False, True])
 
