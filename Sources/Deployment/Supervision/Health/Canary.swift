@@ -193,8 +193,9 @@ public struct Canary: Hashable, Sendable {
         if full != nil { test.fullAt = now }
         let doAllAdvance = sides.allSatisfy { side in
             let shown = answer[side.engine.shard].signs
-            return side.sign(shown, rank: shown?.ranks.first(where: \.admitsNothing)?.number, since: horizon)
-                == .advances
+            let sign: Sign = side.sign(shown, rank: shown?.ranks.first(where: \.admitsNothing)?.number, since: horizon)
+            // No test waits here, so an empty DP rank has lost none. It is between two requests of its users.
+            return sign == .advances || sign == .empty && side.hasTokens(at: now)
         }
         if isRead, isFirst || doAllAdvance, let fullAt = test.fullAt, fullAt > horizon, test.asked == nil {
             test.keepWaiting(for: full ?? test.results.holder ?? route.generator, advancing: route.engines, at: now)

@@ -163,7 +163,9 @@ private let pair = ["prefill-0", "decode-0"]
         #expect((2 * ranks..<shape.pageTokens - 4).contains(words.count))
     }
 
-    @Test(arguments: [(nil, 350...400), (.crowded, 16...20)] as [(CanaryBench.Condition?, ClosedRange<Int>)])
+    @Test(
+        arguments: [(nil, 350...400), (.crowded, 16...20), (.turnsOver, 16...20)]
+            as [(CanaryBench.Condition?, ClosedRange<Int>)])
     func `only a full engine has a budget, and each test names its DP rank`(
         condition: CanaryBench.Condition?, tests: ClosedRange<Int>
     ) {

@@ -34,6 +34,8 @@ struct CanaryBench {
         case garblesLongPrompts, refusesLongPrompts
         /// It is healthy, and its queue is full. A test still finds a place within a second.
         case crowded
+        /// The same, but now and then DP rank 0 is empty for a moment, until its client sends the next request.
+        case turnsOver
         case slow(factor: Int)
         /// Its passes are as fast as usual, and a test takes this many seconds in place of one.
         case answersAfter(Int)
@@ -289,7 +291,7 @@ struct CanaryBench {
         case .idle, .receivesCache: (rank.held, output) = (1, 0)
         case .holdsTest: rank.running = 1
         case .losesOnlyNewRequests: (rank.running, rank.held, rank.usedTokens) = (1, 0, 9000)
-        case .full, .overflows, .crowded: (rank.running, rank.queued) = (8, 30)
+        case .full, .overflows, .crowded, .turnsOver: (rank.running, rank.queued) = (8, 30)
         case .awaitsPrefill: (rank.queued, output) = (30, since)
         case .slow(let times): factor = times
         case .rejectsDrafts: accepted = since * 1200 + (time - since) * 410
@@ -322,6 +324,9 @@ struct CanaryBench {
                 rank.number = number
                 if condition == .hangs(rank: number) {
                     (rank.running, rank.prefill, rank.decode) = (1, .init(), .init())
+                }
+                if condition == .turnsOver, number == 0, (time - since) % 37 > 34 {
+                    (rank.running, rank.queued, rank.held) = (0, 0, 0)
                 }
                 if condition == .promptOnOneRank, number > 0 {
                     (rank.running, rank.usedTokens, rank.prefill) = (1, 13, .init())
