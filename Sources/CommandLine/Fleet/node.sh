@@ -295,6 +295,17 @@ remove_state() (
     rmdir consensus{,.set-aside-*} shards compile-cache 2>/dev/null || true
 )
 
+# remove_containers RUNTIME also removes those that have ended. `rm` fails while a removal of a shim is in progress.
+remove_containers() {
+    local left errors
+    for _ in {1..60}; do
+        left=$("$1" ps --all --quiet --filter label=glm-agent 2>/dev/null) && [ -n "$left" ] || return 0
+        errors=$(xargs "$1" rm --force <<<"$left" 2>&1) || sleep 1
+    done
+    echo "$1 does not remove the containers with the label glm-agent: $errors" >&2
+    return 1
+}
+
 # uninstall STATE_DIRECTORY FILE… removes the agent. Engines that no order has stopped are in the cgroup of the unit.
 uninstall() {
     if [ "$(unit LoadState)" != not-found ]; then
@@ -303,10 +314,7 @@ uninstall() {
     fi
     # The containers of engines are not in that cgroup.
     local runtime
-    for runtime in $(command -v docker podman nerdctl); do
-        { "$runtime" ps --quiet --filter label=glm-agent 2>/dev/null || true; } |
-            xargs --no-run-if-empty "$runtime" rm --force >/dev/null
-    done
+    for runtime in $(command -v docker podman nerdctl); do remove_containers "$runtime"; done
     # The exit code 2 means a file that no agent can read.
     if [ -e $configuration ] && command -v glm-agent >/dev/null; then glm-agent untune >&2 || [ $? = 2 ]; fi
     rm -f -- "${@:2}"

@@ -71,6 +71,12 @@ class UnderSystemd(NodesTest):
         docker.sh("glm-agent stop --yes")
         wait_for("the removal of the containers", lambda: not any(self.containers()))
 
+        # The runtime keeps the container of an engine that has ended, until its shim removes it.
+        for node, runtime in self.runtimes.items():
+            node.sh(f"{PATH}{runtime} run --label=glm-agent --network=host {IMAGE} sleep 0")
+        self.glm("uninstall", "--yes")
+        self.assertEqual(self.containers(), ["", ""])
+
 
 if __name__ == "__main__":
     main(buffer=True, verbosity=2)
