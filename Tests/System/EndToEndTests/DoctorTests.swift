@@ -66,6 +66,7 @@ extension EndToEnd {
             var settings = ClusterSettings()
             settings.hostTuning = "check"
             settings.hostRoots = hosts.map(\.directory)
+            settings.parentDirectory = "/dev/shm"
             try TestCluster.run(settings) { cluster in
                 let ranks = try cluster.waitUntilReady().groups.flatMap(\.ranks)
                 for (node, host) in zip(cluster.nodes, hosts) {
@@ -79,8 +80,6 @@ extension EndToEnd {
                 #expect(document["checks"]?[1]?["state"] == "ok")
                 #expect(try cluster.ask(cluster.nodes[0], ["why"]).output == "No problem is known.\n")
                 let notes = try cluster.status(cluster.nodes[0]).json.elements("notes")
-                    // The disk of the test is shared with other work.
-                    .filter { !$0.text("text").contains("slow disk") }
                 #expect(notes.map { $0.text("severity") }.uniqued == ["info"], "\(notes)")
             }
         }

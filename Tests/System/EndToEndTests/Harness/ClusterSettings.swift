@@ -27,6 +27,8 @@ enum Topology: String, CaseIterable, Sendable {
 struct ClusterSettings {
     var topology = Topology.onePrefill
     var spares = 0
+    /// Where the nodes keep their state. `/dev/shm` is never slow, but a container has room there for only one cluster.
+    var parentDirectory = "/tmp"
     /// The files of the first nodes name only each other. The files of the other nodes name all.
     var founderCount: Int?
     /// `rehearsal`, or a YAML map with a command.

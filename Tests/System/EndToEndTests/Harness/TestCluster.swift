@@ -39,7 +39,7 @@ final class TestCluster {
         self.settings = settings
         loop = try Loop()
         schema = try StatusSchema.published()
-        let directory = try Self.makeDirectory()
+        let directory = try Self.makeDirectory(in: settings.parentDirectory)
         self.directory = directory
         let network = Self.nextNetwork()
         nodes = (1...settings.topology.nodeCount + settings.spares).map {
@@ -59,8 +59,8 @@ final class TestCluster {
         }
     }
 
-    static func makeDirectory() throws -> String {
-        var template = Array("/tmp/glm-e2e-XXXXXX".utf8CString)
+    static func makeDirectory(in parent: String = "/tmp") throws -> String {
+        var template = Array("\(parent)/glm-e2e-XXXXXX".utf8CString)
         guard let made = mkdtemp(&template) else { throw TestFailure("no temporary directory") }
         return String(cString: made)
     }
