@@ -1,6 +1,7 @@
 """What follows the guides of the previous release keeps working: its commands, options, files and JSON members.
 
-The guides come from the commit that GLM_OLD_COMMIT names. `Tests/run guides` runs these tests.
+The guides come from the commit that GLM_OLD_COMMIT names, and GLM_OLD_AGENT is its program.
+`Tests/run guides` runs these tests.
 """
 
 import json
@@ -11,11 +12,17 @@ import shlex
 import tempfile
 import unittest
 
-from lab import PROGRAM, ROOT, isolate, run, write
+from lab import PROGRAM, ROOT, Cluster, Loopback, isolate, run, wait_for, write
 
 COMMIT = os.environ["GLM_OLD_COMMIT"]
 # The step of the changelog that every file needs.
 KEY = "api_key_file: api-key\n"
+PROFILE = "glm-5.1-w4a8-1p1d-32p-in64k-out1k-20ms"
+LOCAL_COMMANDS = ["version", "profiles", f"profiles show {PROFILE}"]
+CLUSTER_COMMANDS = [
+    "restart decode-0 --yes", "drain node-4 --dry-run", "cordon node-5", "uncordon node-5", "pause", "status", "resume",
+    "wait ready", "why", "why decode-0", "why --slow", "events", "events --restarts", "deployment",
+    "deployment --history", "plan", "members", "doctor", "inventory", "top"]
 
 
 def old(path):
@@ -33,6 +40,23 @@ def members(document, place=""):
     if isinstance(document, dict):
         return {place}.union(*(members(value, f"{place}/{key}") for key, value in document.items()))
     return {place}
+
+
+def printed_members(program):
+    """For each command, the members of what it prints with --json in a rehearsal of this program."""
+    def printed(*words):
+        text = run(program, *words, "--json", check=False).stdout
+        # Some commands print one document on each line.
+        return members(json.loads(text if text.startswith(("{\n", "[")) else f"[{','.join(text.splitlines())}]"))
+
+    found = {words: printed(*words.split()) for words in LOCAL_COMMANDS}
+    with Cluster(Loopback(1)) as cluster:
+        site, log = cluster.directory / "site", cluster.directory / "log"
+        cluster.spawn(log, program, "rehearse", PROFILE, "--spares", "1", "--dir", site)
+        wait_for("the first answer", lambda: "the answer is the known one" in log.read_text(), details=log.read_text)
+        for words in CLUSTER_COMMANDS:
+            found[words] = printed(*words.split(), "--socket", site / "node-1/agent.sock")
+    return found
 
 
 class Guides(unittest.TestCase):
@@ -72,6 +96,13 @@ class Guides(unittest.TestCase):
         for path in old_files("Protocols/vectors/status"):
             with self.subTest(path):
                 self.assertEqual(members(json.loads(old(path))) - members(json.loads((ROOT / path).read_text())), set())
+
+    def test_each_command_prints_the_members_that_the_old_program_prints(self):
+        new = printed_members(PROGRAM)
+        for words, before in printed_members(os.environ["GLM_OLD_AGENT"]).items():
+            with self.subTest(words):
+                self.assertGreater(len(before), 1)
+                self.assertEqual(before - new[words], set())
 
     def test_the_http_interface_keeps_each_path_and_member(self):
         def names(text):
