@@ -101,6 +101,16 @@ class ServingCluster(NodesTest):
         self.assertEqual(starts, sorted(starts, key=int))
         self.glm("upgrade", *archives, says=["nothing to change"])
 
+    def test_a_node_from_before_the_previous_release_stops_upgrade_and_apply_and_they_name_the_first_step(self):
+        node, program, agents = self.nodes[2], "/usr/local/bin/glm-agent", self.agents()
+        self.temporarily(node, f"mv {program} /usr/local/real", f"mv /usr/local/real {program}")
+        node.path(program).write_text(
+            '#!/bin/sh\n[ "$1" = version ] && echo glm-agent 2.2.0 || exec /usr/local/real "$@"\n')
+        node.sh(f"chmod +x {program}")
+        for words in ["upgrade", self.archive("11")], ["apply", "agent.yaml"]:
+            self.glm(*words, "-y", code=1, says=["node-3 has glm-agent 2.2.0", "Upgrade to 2.3.0 first"])
+        self.assertEqual(self.agents(), agents)
+
     def test_an_upgrade_with_a_program_that_cannot_run_restarts_nothing(self):
         agents = self.agents()
         self.glm("upgrade", "-y", self.archive("3", program=b"\x7fELF\0"), code=1, says=["does not start here"])
