@@ -6,6 +6,7 @@ The engines only read a request and stream its tokens, so that the routers are t
 
 import asyncio
 import json
+import logging
 import os
 import pathlib
 import statistics
@@ -40,6 +41,8 @@ async def answer(request):
 async def serve():
     application = web.Application()
     application.add_routes([web.route("*", "/{path:.*}", answer)])
+    # The routers first try gRPC, which aiohttp would log as an error.
+    logging.getLogger("aiohttp.server").disabled = True
     runner = web.AppRunner(application, access_log=None)
     await runner.setup()
     for port in 8000, 8001:
