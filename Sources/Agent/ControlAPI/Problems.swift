@@ -16,7 +16,7 @@ public struct ProblemsAnswer: Codable, Sendable {
     public let problems: [Problem]
     public let briefing: Briefing?
     /// The wrong calls of clients. They are no problem of the cluster.
-    public let notes: [String]?
+    public let notes: [String]
 
     init(_ status: ClusterStatus, distrust: [String] = [], revoked: [NodeID] = []) {
         // A refused node looks like one that is stopped or cut off, so this comes first.

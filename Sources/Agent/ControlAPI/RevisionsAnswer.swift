@@ -35,7 +35,7 @@ public struct RevisionsAnswer: Codable, Sendable {
 
     public let revisions: [Entry]
     /// Oldest first.
-    public let files: [File]?
+    public let files: [File]
 
     init(_ state: ReplicatedState) {
         files = state.fileChanges.map { change in

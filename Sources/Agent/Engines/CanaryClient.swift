@@ -202,9 +202,9 @@ private struct TestRequest: Encodable {
 
     init(_ call: CanaryCall, prefix: String, bootstrap: Endpoint?) {
         let question = TestQuestion.all[call.question]
-        let words = call.isLong == true ? question.longPrompt : call.repetitions.map(question.prompt)
+        let repetitions: Int = call.repetitions ?? TestQuestion.repetitionRange.lowerBound
         extraKey = call.isLong == true ? String(UInt64.random(in: 0 ... .max), radix: 16) : nil
-        text = words.map { prefix + $0 } ?? question.prompt()
+        text = prefix + (call.isLong == true ? question.longPrompt : question.prompt(repetitions: repetitions))
         (bootstrapHost, bootstrapPort) = (bootstrap?.host, bootstrap?.port)
         bootstrapRoom = bootstrap.map { _ in
             Int64.random(in: 1..<1 << 52) * Int64(CanaryCall.slotLimit) + Int64(call.slot % CanaryCall.slotLimit)

@@ -15,8 +15,8 @@ public enum PreviousRelease {
     /// Whether the text of `glm-agent version`, or a bare number, is that of the previous release.
     public static func includes(_ version: some StringProtocol) -> Bool { numbers(of: version) == [2, 3] }
 
-    /// Whether agents of that version cannot mix with ours. An unknown version does not count.
-    public static func follows(_ version: some StringProtocol) -> Bool {
+    /// If it is, agents of that version cannot mix with ours. An unknown version does not count.
+    public static func isNewer(than version: some StringProtocol) -> Bool {
         let numbers: [Int] = numbers(of: version)
         return numbers.count == 2 && numbers.lexicographicallyPrecedes([2, 3])
     }

@@ -129,8 +129,7 @@ extension StatusReport {
     var isPaused: Bool { state.pause != nil }
 
     var pause: ClusterStatus.Pause? {
-        guard isPaused else { return nil }
-        return state.pause.map {
+        state.pause.map {
             ClusterStatus.Pause(
                 since: $0.since, until: $0.until.map(state.wallTime), by: $0.askedBy?.name,
                 wouldDo: leaderView.withheld.map(Self.withheldText))

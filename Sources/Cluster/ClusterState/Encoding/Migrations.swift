@@ -1,6 +1,9 @@
 // How the state of earlier releases opens. A row only grows at its end, so an old row is a short one. Each function
 // reads the fields that came after 2.0, and gives a missing one the value that it had then.
 // Tests/Support/Releases has the recorded state of each release.
+//
+// The right answers of a revision stay as they were stored. Those of 2.1 lack the long probe, which
+// `CanaryEngine.predatesLongTests` tells. Those before 3.0 may all be empty; see `needsKnownAnswer(inRevision:)`.
 
 import Base
 import CBOR

@@ -26,7 +26,7 @@ private func showHistory(_ invocation: Invocation) throws -> ExitCode {
     return invocation.show(answer) { screen in
         guard !answer.revisions.isEmpty else { return "no deployment is agreed on yet\n" }
         var table = Table("REVISION#", "TIME", "BY", "CHANGE")
-        var files = (answer.files ?? [])[...]
+        var files = answer.files[...]
         func addFiles(before revision: UInt64) {
             while let file = files.first, file.afterRevision < revision {
                 files.removeFirst()

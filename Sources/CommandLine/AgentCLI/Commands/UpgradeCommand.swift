@@ -38,7 +38,7 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
     }
     invocation.console.show(try nodes.heading())
     try update.tryAndShow(keepsProgram: !invocation.arguments.has(.preview))
-    if let older: Substring = update.newVersions.first(where: PreviousRelease.follows) {
+    if let older: Substring = update.newVersions.first(where: PreviousRelease.isNewer) {
         throw CommandFailure(
             "nothing was changed, because the agents cannot mix with \(older.printable)",
             whatToDo: "Go back one release at a time.")
@@ -61,7 +61,7 @@ func upgradeNodes(_ invocation: Invocation) throws -> ExitCode {
 
 extension [RemoteNode] {
     func requireSupportedVersion() throws {
-        guard let node: RemoteNode = first(where: { PreviousRelease.follows($0[.version]) }) else { return }
+        guard let node: RemoteNode = first(where: { PreviousRelease.isNewer(than: $0[.version]) }) else { return }
         throw CommandFailure(
             "nothing was changed, because \(node.name) has \(node[.version].printable), which is too old for this one",
             whatToDo: PreviousRelease.firstStep)

@@ -85,15 +85,12 @@ struct StatusView {
         }
     }
 
-    /// Whether the cluster is ready. Without a briefing, its first reason follows.
     private var ready: String {
         if status.ready, let fallback = status.fallback {
             return screen.styled("no", .attention)
                 + " (a fallback runs in place of the wanted \(fallback.wantedProfile.printable))"
         }
-        if status.ready { return screen.styled("yes", .good) }
-        let reason = briefing.isEmpty ? status.reasons.first : nil
-        return screen.styled("no", .bad) + (reason.map { " (\($0.printable))" } ?? "")
+        return status.ready ? screen.styled("yes", .good) : screen.styled("no", .bad)
     }
 
     /// A note tells who has ordered the pause, and what the leader would do.
@@ -247,7 +244,7 @@ struct StatusView {
     /// The reasons that no other part shows.
     private var reasons: [String] {
         let rows = status.allGroups.filter { $0.state != .ready }.map { "\($0.name) " } + ["the router is "]
-        let rest = status.reasons.dropFirst(briefing.isEmpty ? 1 : 0).filter { reason in
+        let rest = status.reasons.filter { reason in
             let isFirst = status.briefing.map { reason.lowercased().hasPrefix($0.cause.lowercased().dropLast()) }
             let isOfQuorum = status.quorum.why.map { reason.contains($0) }
             return isFirst != true && isOfQuorum != true && !rows.contains(where: reason.hasPrefix)

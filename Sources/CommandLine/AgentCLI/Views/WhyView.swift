@@ -120,6 +120,6 @@ extension ProblemsAnswer {
         }
         if shown.count < problems.count { texts.append(more) }
         return texts.joined(separator: "\n").or("No problem is known.\n")
-            + (notes ?? []).map { "note: \($0.printable)" }.text
+            + notes.map { "note: \($0.printable)" }.text
     }
 }

@@ -46,9 +46,9 @@ public struct TestReport: Codable, Hashable, Sendable {
         case unverified
     }
 
-    /// What may explain a late test.
+    /// Why a test waits although nothing has failed.
     public enum Delay: String, Codable, Hashable, Sendable {
-        case saturated, processesWork, unclear
+        case saturated
     }
 
     public var result: Result
@@ -96,6 +96,11 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
         var isStop: Bool { if case .blocked(_, let processes) = self { processes.areStopped } else { false } }
     }
 
+    /// What may explain that no token comes.
+    public enum Work: String, Codable, Hashable, Sendable {
+        case processesWork, unclear
+    }
+
     /// The groups that the requests pass.
     public let route: [GroupName]
     /// The DP rank of the last group that got the requests.
@@ -111,8 +116,7 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
     public var isLong: Bool?
     /// Whether `rank` has a queue, although it runs nothing and awaits no transfer.
     public var isRankStalled: Bool?
-    /// What may explain that no token comes.
-    public var work: TestReport.Delay?
+    public var work: Work?
     /// The node of the group that was silent. The group has not answered since.
     public var silentNode: NodeID?
     /// Whether the group also fails its probe, or loses its output. The evidence may be only a comparison even then.

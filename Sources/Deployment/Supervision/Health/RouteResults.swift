@@ -25,7 +25,7 @@ struct TestFailure: Hashable, Sendable {
     /// False if the engine may work nevertheless.
     var isProof = true
     /// See ``CanaryFinding/work``.
-    var work: TestReport.Delay?
+    var work: CanaryFinding.Work?
     /// For wrong text: whether the route has questions that are not dropped.
     var leavesQuestions = false
 

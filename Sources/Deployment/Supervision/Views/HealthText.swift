@@ -164,13 +164,11 @@ extension TestReport {
 extension TestReport.Delay {
     /// The sentence is about the groups for which tests wait.
     public func text(of groups: [String]) -> String {
-        let subject = groups.joined(separator: ", ") + (groups.count == 1 ? " is" : " are")
-        return switch self {
-        case .saturated: "\(subject) saturated, so new requests wait"
-        case .processesWork, .unclear: "\(subject) slow: a probe has timed out; \(explanation)"
-        }
+        groups.joined(separator: ", ") + (groups.count == 1 ? " is" : " are") + " saturated, so new requests wait"
     }
+}
 
+extension CanaryFinding.Work {
     fileprivate var explanation: String {
         self == .processesWork
             ? "a process of the engine computes or writes, so it may only tokenize or compile"

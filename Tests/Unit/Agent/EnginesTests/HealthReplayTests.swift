@@ -42,7 +42,7 @@ import Testing
                 if decision.end != nil {
                     outcome.ended.insert(shard.group.name)
                 }
-                if analysis.report(of: shard, hasPassed: true).delay ?? view.health.finding?.work != nil {
+                if analysis.report(of: shard, hasPassed: true).delay != nil || view.health.finding?.work != nil {
                     outcome.hasWaited = true
                 }
             }

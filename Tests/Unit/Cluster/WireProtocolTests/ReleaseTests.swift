@@ -40,7 +40,7 @@ import WireProtocol
         ("glm-agent 3.0.0", false), ("", false),
     ])
     func `agents mix only with the previous release`(version: String, isTooOld: Bool) {
-        #expect(PreviousRelease.follows(version) == isTooOld)
+        #expect(PreviousRelease.isNewer(than: version) == isTooOld)
         #expect(PreviousRelease.includes(version) == (version == "2.3.0"))
     }
 
