@@ -188,6 +188,14 @@ private let pair = ["prefill-0", "decode-0"]
         #expect(bench.run(30) == ["decode-0"])
     }
 
+    @Test func `the budget of a full prefill group does not hide a decode group that loses its requests`() {
+        var bench = serving()
+        bench.set("prefill-0", .crowded)
+        bench.run(100)
+        bench.set("decode-0", .losesRequests)
+        #expect(bench.run(40) == ["decode-0"])
+    }
+
     @Test func `short tests go on after long ones are refused`() {
         var bench = serving()
         bench.engines[1].answersUsers = true

@@ -261,17 +261,19 @@ struct CanaryBench {
         return decodes.compactMap { conditions[$0.group]?.since }.max()
     }
 
-    private func signs(of shard: ShardID, holds: Bool, at time: Int) -> EngineSigns {
-        if case .stalls(let stalled) = self[shard] {
-            var idle = self
-            idle.set(shard.group.name, .idle)
-            var ranks = idle.signs(of: shard, holds: holds, at: time).ranks
-            ranks[stalled].queued = ranks[stalled].held
-            for call in calls where call.route.generator == shard && call.rank != stalled {
-                ranks[call.rank ?? 0].decode.steps += TestQuestion.tokens
-            }
-            return EngineSigns(ranks, output: 0)
+    private func signs(of shard: ShardID, stalled: Int, holds: Bool, at time: Int) -> EngineSigns {
+        var idle = self
+        idle.set(shard.group.name, .idle)
+        var ranks = idle.signs(of: shard, holds: holds, at: time).ranks
+        ranks[stalled].queued = ranks[stalled].held
+        for call in calls where call.route.generator == shard && call.rank != stalled {
+            ranks[call.rank ?? 0].decode.steps += TestQuestion.tokens
         }
+        return EngineSigns(ranks, output: 0)
+    }
+
+    private func signs(of shard: ShardID, holds: Bool, at time: Int) -> EngineSigns {
+        if case .stalls(let stalled) = self[shard] { return signs(of: shard, stalled: stalled, holds: holds, at: time) }
         let (condition, since) = conditions[shard.group] ?? (.slow(factor: 1), 0)
         var (rank, clock, output) = (EngineSigns.Rank(), time, time)
         var (factor, accepted) = (1, time * 1200)
