@@ -36,7 +36,7 @@ def old_files(*places):
 def members(document, place=""):
     """The paths of all members. Those of all elements of a list count together."""
     if isinstance(document, list):
-        return set().union(*(members(element, place) for element in document))
+        return {place}.union(*(members(element, place) for element in document))
     if isinstance(document, dict):
         return {place}.union(*(members(value, f"{place}/{key}") for key, value in document.items()))
     return {place}
@@ -45,7 +45,7 @@ def members(document, place=""):
 def printed_members(program):
     """For each command, the members of what it prints with --json in a rehearsal of this program."""
     def printed(*words):
-        text = run(program, *words, "--json", check=False).stdout
+        text = run(program, *words, "--json").stdout
         # Some commands print one document on each line.
         return members(json.loads(text if text.startswith(("{\n", "[")) else f"[{','.join(text.splitlines())}]"))
 
