@@ -575,7 +575,7 @@ components:
         address: {type: string}
     Problems:
       type: object
-      required: [problems, briefing]
+      required: [problems, briefing, notes]
       properties:
         briefing: {$ref: "status.schema.json#/properties/briefing"}
         problems: {type: array, items: {$ref: "#/components/schemas/Problem"}}

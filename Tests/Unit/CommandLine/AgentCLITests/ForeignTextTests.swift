@@ -35,8 +35,8 @@ import Testing
         // The notes and the reasons, each with an empty line and a title above.
         #expect(
             text.split(separator: "\n", omittingEmptySubsequences: false).count
-                == plain.split(separator: "\n", omittingEmptySubsequences: false).count + 6)
-        #expect(text.contains("ready     no (\(tamed))"))
+                == plain.split(separator: "\n", omittingEmptySubsequences: false).count + 7)
+        #expect(text.contains("NOT READY BECAUSE\n  \(tamed)\n"))
     }
 
     @Test func `control characters are also removed from events, reasons and findings`() {
