@@ -104,6 +104,7 @@ class Defaults(unittest.TestCase):
 
     def test_a_router_that_is_too_old_for_an_admin_key_serves_and_is_named(self):
         service = self.service()
+        service.settings["router"] = "sglang"
         write(service.directory / "wheels/sglang_router-0.3.0.dist-info/METADATA",
               "Name: sglang-router\nVersion: 0.3.0\n")
         service.form()
