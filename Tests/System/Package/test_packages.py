@@ -81,6 +81,7 @@ class Readme(NodesTest):
 
 class Crash(NodesTest):
     count = 2
+    on_loopback = False
 
     def test_the_journal_and_the_archived_symbols_give_the_functions_of_a_crash(self):
         self.install()
@@ -92,7 +93,8 @@ class Crash(NodesTest):
         report = journal.partition("glm-agent has crashed")[2]
         addresses = re.findall(r"^\S*glm-agent\(\+(0x\w+)\)", report, re.M)
         symbols = f"{ROOT}/.build/dist/{PROGRAM.parent.parent.name}.debug"
-        calls = run("addr2line", "-fpi", "-e", symbols, *addresses).stdout
+        mangled = run("addr2line", "-fpi", "-e", symbols, *addresses).stdout
+        calls = run("swift", "demangle", "--simplified", stdin=None, input=mangled).stdout
         self.assertRegex(calls, r"runAgent.* at \S*RunCommand.swift")
         for secret in node.sh("cat /etc/glm-agent/secret /etc/glm-agent/api-key").split():
             self.assertNotIn(secret, journal)
