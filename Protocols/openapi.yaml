@@ -667,8 +667,8 @@ components:
                    description: "The setting `endpoint`. The routers of all profiles must listen for it."}
         fallbacks: {type: array, items: {type: string}, description: The complete profiles of the setting `fallback`.}
         routing:
-          type: object
-          description: The settings `session_affinity` and `model_names`. It is missing unless the router is smg.
+          type: [object, "null"]
+          description: The settings `session_affinity` and `model_names`. It is null unless the router is smg.
           required: [has_affinity, model_names]
           properties: {has_affinity: {type: boolean}, model_names: {type: array, items: {type: string}}}
         setup:
@@ -884,6 +884,8 @@ components:
         lowest: {type: array, items: {$ref: "#/components/schemas/Capacity"},
                  description: "The smallest number of serving groups of each role."}
         final: {type: array, items: {$ref: "#/components/schemas/Capacity"}}
+        shortage: {type: [array, "null"], items: {$ref: "#/components/schemas/Capacity"},
+                   description: "The roles that lose at least half of their groups for a while."}
         loads_without_answer: {type: integer,
                                description: "The loads, one after the other, during which no request is answered."}
         interrupts: {type: boolean, description: "Whether there is any time without an answer."}
