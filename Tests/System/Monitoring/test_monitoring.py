@@ -185,7 +185,9 @@ class Prometheus(ClusterTest):
         run(promtool, "check", "metrics", stdin=None, input=self.get("/metrics"))
         for panel in json.loads((SHIPPED / "dashboard.json").read_text())["panels"]:
             for target in panel["targets"]:
-                wait_for(target["expr"], lambda: self.query(target["expr"].replace("$cluster", "lab")), seconds=30)
+                # Only smg counts sessions. `Tests/run sessions` has that router, and checks this metric.
+                if "glm_agent_session_ratio{" not in target["expr"]:
+                    wait_for(target["expr"], lambda: self.query(target["expr"].replace("$cluster", "lab")), seconds=30)
 
     def test_a_fault_raises_each_alert_and_every_panel_has_data(self):
         self.fired = set()

@@ -2,6 +2,7 @@
 
 import collections
 import concurrent.futures
+import re
 import time
 import unittest
 
@@ -69,6 +70,14 @@ class Affinity(Lab):
 
     def test_a_session_keeps_its_rank_of_a_mixed_group(self):
         self.keeps_its_cache("2M")
+
+    def test_the_metrics_have_the_share_of_the_requests_that_name_their_session(self):
+        self.serve("4P1D")
+
+        def share():
+            self.turn(self.sessions(4))
+            return re.findall(r"^glm_agent_session_ratio\S* (\S+)$", self.service[1].get("/metrics"), re.M)
+        wait_for("a share above a half", lambda: any(float(value) > 0.5 for value in share()))
 
     def test_only_the_sessions_of_a_dead_group_move_and_they_come_back(self):
         self.serve("4P1D")
