@@ -41,8 +41,11 @@ extension EndToEnd {
             let settings = ClusterSettings(environment: ["GLM_REHEARSAL_PEER_LOSS_SECONDS": "5"])
             try TestCluster.run(settings) { cluster in
                 let before = try cluster.waitUntilReady()
+                #expect(try cluster.ask(cluster.nodes[0], ["pause"]).code == 0)
                 let timid = try cluster.ask(cluster.nodes[0], ["drill", "kill-shard", "decode-0/1"])
                 #expect(timid.code == 1 && timid.output.contains("--yes"), "\(timid.output)")
+                #expect(timid.output.contains("the repairs are paused"), "\(timid.output)")
+                #expect(try cluster.ask(cluster.nodes[0], ["resume"]).code == 0)
                 let unknown = try cluster.ask(cluster.nodes[0], ["drill", "kill-shard", "decod-0/1"])
                 #expect(
                     unknown.code == 2 && !unknown.output.contains("--yes")

@@ -69,11 +69,15 @@ func runDrill(_ invocation: Invocation) throws -> ExitCode {
         throw invocation.misuse("\(what.rawValue) needs a target: \(form)")
     }
     let order = try DrillOrder(what, target, invocation)
-    if let unknown = order.unknownTarget(in: try invocation.control.status()) {
+    let status: ClusterStatus = try invocation.control.status()
+    if let unknown = order.unknownTarget(in: status) {
         throw invocation.misuse(unknown)
     }
     guard what != .thawShard else {
         return invocation.show(try invocation.control.inject(order)) { _ in "\(target) goes on\n" }
+    }
+    if order.isOfShard, status.pause != nil {
+        invocation.console.complain("the repairs are paused, so the drill waits for: glm-agent resume")
     }
     if !invocation.arguments.has(.yes) {
         let interrupts = try order.isOfShard && invocation.control.failureInterrupts(order.group)
