@@ -65,7 +65,8 @@ struct DeploymentReader: SettingsReader {
 
     private func endpoint(_ reader: YAMLReader, _ nodes: [ConfiguredNode], _ agentPorts: [UInt16]) -> ServiceEndpoint? {
         let expected =
-            "a free IPv4 address of the nodes' network with a port (10.0.0.100:6688), balancer, or balancer:PORT"
+            "a free IPv4 address of the nodes' network, but not of loopback, with a port (10.0.0.100:6688); "
+            + "balancer; or balancer:PORT"
         guard let endpoint = parse(reader, expected, ServiceEndpoint.init(scalar:)) else {
             return nil
         }

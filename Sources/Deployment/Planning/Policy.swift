@@ -82,7 +82,7 @@ extension YAMLReader {
             let text = interval.node.scalarText ?? ""
             timing.canaryInterval = Duration(shortForm: text[...])
             if text != "off", timing.canaryInterval.map(Timing.canaryRange.contains) != true {
-                interval.reportExpected("at least 2s, or off")
+                interval.reportExpected("a time with its unit, at least 2s, or off")
             }
         }
         if let budget = fields["restart_budget"]?.integer(in: Timing.budgetRange) {

@@ -140,7 +140,9 @@ extension ParsedArguments {
             throw mistake("\(missing.name) is missing: \(missing.summary)")
         }
         if let surplus = positional(specs.count), specs.last?.repeats != true {
-            throw mistake("nothing is expected at \"\(surplus)\"")
+            let takesFile: Bool = command.options.contains { $0.name == OptionSpec.config.name }
+            let isFile: Bool = takesFile && [".yaml", ".yml"].contains(where: surplus.hasSuffix)
+            throw mistake("nothing is expected at \"\(surplus)\"" + (isFile ? "; name the file with --config" : ""))
         }
         for (spec, value) in zip(specs, positionals) {
             guard case .words(let words) = spec.completion, !words.contains(value) else { continue }

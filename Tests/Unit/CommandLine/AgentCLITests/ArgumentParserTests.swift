@@ -9,7 +9,7 @@ import Testing
     static let parser = ArgumentParser(
         groups: [
             "All": [
-                CommandSpec(name: "run", summary: "runs"),
+                CommandSpec(name: "run", summary: "runs", options: [.config]),
                 CommandSpec(
                     name: "logs", summary: "logs",
                     options: [.socket, .follow, .lines],
@@ -84,6 +84,7 @@ import Testing
         ("logs x --socket", "--socket needs a value: --socket PATH"),
         ("logs", "SHARD is missing: the shard"),
         ("stop a b", "nothing is expected at \"b\""),
+        ("run agent.yaml", "nothing is expected at \"agent.yaml\"; name the file with --config"),
         ("logs --sock /a x", "there is no option --sock; did you mean \"--socket\"?"),
     ])
     func `the message for a mistake says what to type instead`(line: String, message: String) {
