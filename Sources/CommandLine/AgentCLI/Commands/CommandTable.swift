@@ -232,7 +232,8 @@ extension CommandSpec {
             starts the router. `bash NODE.sh router` and router.sh start only the router.
 
             --output writes the key of `api_key_file` beside the scripts. It replaces only files that it has written
-            itself, and that nobody has edited. For the file of a cluster, it asks the agents which SGLang runs.
+            itself, and that nobody has edited. For the file of a cluster, it asks the agents over ssh which
+            SGLang runs.
             """,
         options: [
             .profileFile, .nodes, .interface, .model, .sglang, .node, .output, .overwrite, .ssh, .json,
