@@ -32,7 +32,7 @@ extension EndToEnd {
             settings.spares = 1
             settings.hostRoots = hosts.map(\.directory)
             try TestCluster.run(settings) { cluster in
-                _ = try cluster.waitUntilReady()
+                let before = try cluster.waitUntilReady()
                 let (code, document) = try doctorReport(cluster, cluster.nodes[4])
                 #expect(code == 3)
                 let findings = document["findings"]?.arrayValue ?? []
@@ -53,8 +53,8 @@ extension EndToEnd {
                     let state = document["checks"]?[check]?["state"]?.stringValue
                     #expect(state == "ok", "check \(check): \(findings)")
                 }
-                let status = try cluster.status(cluster.nodes[0])
-                #expect(status.isReady, "the doctor has disturbed the shards")
+                let after = try cluster.waitUntilReady()
+                #expect(after.launches == before.launches, "the doctor has disturbed the shards")
             }
             #expect(hosts.flatMap(\.violations).isEmpty)
         }
