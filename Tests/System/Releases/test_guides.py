@@ -54,8 +54,11 @@ def printed_members(program):
         site, log = cluster.directory / "site", cluster.directory / "log"
         cluster.spawn(log, program, "rehearse", PROFILE, "--spares", "1", "--dir", site)
         wait_for("the first answer", lambda: "the answer is the known one" in log.read_text(), details=log.read_text)
+        socket = ["--socket", site / "node-1/agent.sock"]
         for words in CLUSTER_COMMANDS:
-            found[words] = printed(*words.split(), "--socket", site / "node-1/agent.sock")
+            # The lists about the traffic are empty until the engines' first metrics arrive.
+            wait_for("the metrics", lambda: "/traffic/chain/stage" in printed("status", *socket))
+            found[words] = printed(*words.split(), *socket)
     return found
 
 
