@@ -145,18 +145,18 @@ public final class DurableStore {
     private func run(
         _ work: @escaping @Sendable () throws(UVError) -> Outcome, completion: @escaping (StorageError?) -> Void
     ) {
-        let begun = loop.now
-        let start = WorkStart()
-        watch(since: begun, start, giveUp: completion)
+        let job: JobTimes = JobTimes()
+        watch(job, giveUp: completion)
         let tracked = { @Sendable () throws(UVError) in
-            start.isMade.store(true, ordering: .relaxed)
+            job.begin()
+            defer { job.end() }
             return try work()
         }
         queue.run(tracked) { [self] result in
             // The store gave up before, and the completion was called then.
             guard !hasFailed else { return }
             slowTimer = nil
-            if loop.now - begun >= slowLimit { onSlow?(.over(loop.now - begun)) }
+            if let time: Duration = job.total, time >= slowLimit { onSlow?(.over(time)) }
             switch result {
             case .success(.done(let log, let lock)):
                 self.log = log
@@ -174,19 +174,19 @@ public final class DurableStore {
     }
 
     /// Gives up a write that takes too long. Only timer ticks of this process count. If the process was stopped for a
-    /// while, the write may have finished in the meantime. Time before a thread starts the job does not count either,
-    /// as the disk is not the cause.
-    private func watch(since begun: Instant, _ start: WorkStart, giveUp: @escaping (StorageError) -> Void) {
+    /// while, the write may have finished in the meantime.
+    private func watch(_ job: JobTimes, giveUp: @escaping (StorageError) -> Void) {
         var waited = Duration.zero
         slowTimer = loop.every(slowLimit) { [weak self] in
             guard let self else { return }
-            if start.isMade.load(ordering: .relaxed) { waited += slowLimit }
+            let running: Duration? = job.running
+            if running != nil { waited += slowLimit }
             if waited >= hangLimit || waitingBytes > waitingBytesLimit {
                 slowTimer = nil
                 hasFailed = true
                 giveUp(.hung(directory: directory, after: waited))
-            } else {
-                onSlow?(.lasts(loop.now - begun))
+            } else if let running, running >= slowLimit {
+                onSlow?(.lasts(running))
             }
         }
     }
@@ -312,7 +312,15 @@ public enum SlowWrite: Hashable, Sendable {
     case over(Duration)
 }
 
-/// Whether a thread has started the job.
-private final class WorkStart: Sendable {
-    let isMade = Atomic(false)
+/// The time of a job on its thread. The waits for a thread and for the loop do not count, because a busy CPU or a
+/// paused machine causes them, not the disk.
+private final class JobTimes: Sendable {
+    private let times: Mutex<(begun: Instant?, total: Duration?)> = Mutex((nil, nil))
+
+    func begin() { times.withLock { $0.begun = Loop.now } }
+    func end() { times.withLock { $0 = (nil, $0.begun.map { Loop.now - $0 }) } }
+
+    /// Nil before the job begins, and after its end.
+    var running: Duration? { times.withLock { $0.begun.map { Loop.now - $0 } } }
+    var total: Duration? { times.withLock { $0.total } }
 }

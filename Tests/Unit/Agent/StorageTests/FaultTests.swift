@@ -314,16 +314,27 @@ import Testing
             let queues = (0..<8).map { _ in FileQueue(bench.loop) }
             for queue in queues { queue.run({ hold.wait() }, completion: { _ in }) }
             let store = bench.opened.store
-            store.watchSlowWrites(longerThan: .milliseconds(20), givingUpAfter: .milliseconds(200)) {
-                _ in
-            }
+            var slow: [SlowWrite] = []
+            store.watchSlowWrites(longerThan: .milliseconds(20), givingUpAfter: .milliseconds(200)) { slow.append($0) }
             store.persist(step(1, after: .empty)) { told.results.append($0) }
             _ = bench.loop.run(within: .milliseconds(600)) { !told.results.isEmpty }
-            #expect(told.results.isEmpty)
+            #expect(told.results.isEmpty && slow.isEmpty)
             store.watchSlowWrites(givingUpAfter: timeout) { _ in }
             hold.release()
             try #require(bench.loop.run(within: timeout) { !told.results.isEmpty })
             #expect(told.results.allSatisfy { $0.isSuccess })
+        }
+    }
+
+    @Test func `a write whose end the loop sees late does not count as a slow disk`() throws {
+        try withMemory { directory in
+            let (bench, told) = (try StoreBench(directory), Told())
+            var slow: [SlowWrite] = []
+            bench.opened.store.watchSlowWrites { slow.append($0) }
+            bench.opened.store.persist(step(1, after: .empty)) { told.results.append($0) }
+            sleep(2)
+            try #require(bench.loop.run(within: timeout) { !told.results.isEmpty })
+            #expect(slow.isEmpty)
         }
     }
 
