@@ -32,7 +32,8 @@ LANES = {"waiting": int(os.environ.get("GLM_TEST_WAITING_SUITES", 6)), "fixed po
 # their tests suggests.
 LONG = re.compile("SimulationTests|.*/(Canary|HungDisk|RealRouter|Bench|LostDisks|Drill|TwoClusters|Loading)Tests")
 # These tests run only in `Tests/run thorough`, or if PATTERN is given. They test the simulator and the real router.
-NIGHTLY = "PlantedBugTests|SeedTests/`(sixty|seeds that once)|RealRouterTests/(?!`the real router drops)"
+NIGHTLY = ("PlantedBugTests|SeedTests/`(sixty|seeds that once)|EnduranceTests/`after twenty"
+           "|RealRouterTests/(?!`the real router drops)")
 IS_NIGHT = "GLM_TEST_NIGHTLY" in os.environ
 # This limit only ends a suite that hangs.
 HANG_SECONDS = 3600

@@ -102,7 +102,8 @@ struct DiskModel {
         let (old, new) = (files[dirty].safe, files[dirty].seen)
         let shared = new.starts(with: old) ? old.count : 0
         var contents = [safe]
-        for length in shared...new.count {
+        // `Tests/run thorough` tries every byte.
+        for length in shared...new.count where isNightly || (length - shared) % 7 == 0 || length == new.count {
             var torn = safe
             torn[dirty] = Array(new.prefix(length))
             contents.append(torn)

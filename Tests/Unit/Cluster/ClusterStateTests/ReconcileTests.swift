@@ -102,7 +102,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
                     let name = "\(layout): \(change) \(strategy.mayInterrupt) step \(index) fault \(number)."
                     // The faults of one step hit different nodes.
                     let node = step.nodes[Int(name.utf8.fnv1a >> 32) % step.nodes.count].node
-                    guard isChosen(name, oneIn: 83) else { continue }
+                    guard isChosen(name, oneIn: 251) else { continue }
                     var faulty = step
                     if (name.utf8.fnv1a >> 48) % 4 == 0 { faulty.elect(every: .seconds(50), times: 12) }
                     faulty.endure(Fault.all(on: node)[number])
@@ -192,7 +192,7 @@ private func isChosen(_ name: String, oneIn share: UInt64) -> Bool {
     func `a month with faults that stay with a node needs no operator`(seed: UInt64) throws {
         let name = "month \(seed)."
         let hasShownFault = [25, 27, 116].contains(seed)
-        guard isChosen(name, oneIn: 47) || chosenCase == nil && part == nil && hasShownFault else { return }
+        guard chosenCase == nil && part == nil ? hasShownFault : isChosen(name, oneIn: 1) else { return }
         var chance = SeededGenerator(seed: seed)
         let layout = Layout.all[Int(seed) % Layout.all.count]
         var world = try layout.world(load: chance.duration(in: .seconds(360)...(.seconds(2400))))

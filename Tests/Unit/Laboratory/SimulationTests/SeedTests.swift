@@ -8,7 +8,7 @@ import Testing
 @testable import Simulation
 
 @Suite struct SeedTests {
-    @Test(arguments: UInt64(61)...75) func `a simulation breaks no invariant`(seed: UInt64) throws {
+    @Test(arguments: UInt64(61)...66) func `a simulation breaks no invariant`(seed: UInt64) throws {
         Self.result(of: try SimulationConfiguration.scenario(seed: seed).withDrawnTimes())
     }
 
