@@ -1,6 +1,7 @@
-"""Temporary cgroups for tests that start systemd or a container runtime. Needs root."""
+"""Temporary cgroups for tests that start systemd, a container runtime or many tools. Needs root."""
 
 import contextlib
+import os
 import signal
 import subprocess
 import sys
@@ -40,6 +41,19 @@ def new_cgroups(stack):
     """Makes a cgroup in each hierarchy, until `stack` closes. Returns a function that moves its caller into them."""
     cgroups = [stack.enter_context(child_cgroup(*hierarchy)) for hierarchy in hierarchies()]
     return lambda: [(cgroup / "cgroup.procs").write_text("0") for cgroup in cgroups]
+
+
+def equal_shares(stack):
+    """A prefix for commands whose processes share the CPU equally, until `stack` closes. Empty if it cannot be had.
+
+    Outside of a cgroup for the CPU, the kernel shares by session (autogroup in sched(7)). Each vendor tool has its own
+    session, so it would get as much as all agents together, and they would lose their leaders.
+    """
+    for path, kind, options in hierarchies():
+        if "cpu" in options.split(",") and os.access(path, os.W_OK):
+            cgroup = stack.enter_context(child_cgroup(path, kind, options))
+            return ["sh", "-c", 'echo 0 >"$0" && exec "$@"', f"{cgroup}/cgroup.procs"]
+    return []
 
 
 def run_in_cgroups(*wrapper):

@@ -20,6 +20,7 @@ import time
 
 from figures import CALM_SECONDS, goals_of, missed, seen_by_client
 from lab import Client, LabError, chat, poll, wait_for
+from lab.cgroups import equal_shares
 from lab.engines import ENGINES, Rehearsal
 from lab.layouts import PASS_TOKENS
 from lab.network import isolated
@@ -166,8 +167,9 @@ def main():
         return judge(file[arguments.one], arguments.engine, arguments.keep)
 
     def run_isolated(name):
-        done = subprocess.run(isolated(sys.executable, *sys.argv, "--one", name), stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True)
+        with contextlib.ExitStack() as stack:
+            done = subprocess.run([*equal_shares(stack), *isolated(sys.executable, *sys.argv, "--one", name)],
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         options = ["--engine", arguments.engine] + ([] if arguments.file == SCENARIOS
                                                     else ["--file", str(arguments.file)])
         replay = ("" if done.returncode in (HOLDS, KNOWN)
