@@ -20,6 +20,8 @@ final class CommandRunner {
     let environment: [String: String]
     /// The environment as it was given. `environment` is the same with `LC_ALL=C` added.
     let environmentOfAgent: [String: String]
+    private var starts: [() -> Void] = []
+    private var startTimer: LoopTimer?
 
     /// `environment` is the whole environment of the tools. They are found on its `PATH`.
     init(_ loop: Loop, root: HostRoot, environment: [String: String]) {
@@ -41,6 +43,22 @@ final class CommandRunner {
         if name.hasPrefix("/") { return access(name, X_OK) == 0 ? name : nil }
         let directories = path.split(separator: ":")
         return (directories.map { "\($0)/\(name)" } + places.map { root.path($0) }).first { access($0, X_OK) == 0 }
+    }
+
+    /// Calls `start` in a turn of the loop of its own. The loop waits until a new child runs. On a busy CPU, the tools
+    /// of all dies in one turn would take longer than an election timeout.
+    func inTurn(_ start: @escaping () -> Void) {
+        starts.append(start)
+        if starts.count == 1 { awaitTurn() }
+    }
+
+    private func awaitTurn() {
+        startTimer = loop.after(.zero) { [weak self] in
+            guard let self else { return }
+            let start: () -> Void = starts.removeFirst()
+            if !starts.isEmpty { awaitTurn() }
+            start()
+        }
     }
 
     /// Runs a tool.

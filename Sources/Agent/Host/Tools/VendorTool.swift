@@ -46,6 +46,7 @@ public final class VendorTool: ToolQuestions {
     /// The number of the call whose process exists; nil if there is none.
     private var asked: Int?
     private var calls = 0
+    private var awaitsTurn: Bool = false
     /// The call that hangs in the driver; nil if none does.
     private var hanging: String?
     private var answers: [[String]: (text: String, at: Instant, isError: Bool)] = [:]
@@ -102,7 +103,7 @@ public final class VendorTool: ToolQuestions {
                     arguments: arguments, deadline: queueTimeout.map { now + $0 },
                     queueTimeout: queueTimeout ?? .zero,
                     completions: [completion]))
-            runner.loop.soon { [weak self] in self?.startNext() }
+            awaitTurn()
         }
     }
 
@@ -120,6 +121,15 @@ public final class VendorTool: ToolQuestions {
     /// The command line of a call, for messages.
     private func line(_ arguments: [String]) -> String {
         ([program.rawValue] + arguments).joined(separator: " ")
+    }
+
+    private func awaitTurn() {
+        guard !awaitsTurn else { return }
+        awaitsTurn = true
+        runner.inTurn { [weak self] in
+            self?.awaitsTurn = false
+            self?.startNext()
+        }
     }
 
     private func startNext() {
@@ -171,9 +181,9 @@ public final class VendorTool: ToolQuestions {
                 : .failure(Gap(.unreadable, line(question.arguments), "printed more than 2048 lines"))
         }
         if case .success(let result) = result {
-            let isBusy = ToolComplaint(in: result.text)?.kind == .busy
-            if isBusy, !question.isRepeated { return askAgain(question) }
-            if !isBusy, ToolComplaint(in: result.text)?.kind != .notInitialized {
+            let complaint: ToolComplaint.Kind? = ToolComplaint(in: result.text)?.kind
+            if complaint == .busy, !question.isRepeated { return askAgain(question) }
+            if complaint != .busy, complaint != .notInitialized {
                 answers[question.arguments] = (result.text, runner.loop.now, result.exit != .exited(code: 0))
             }
         } else if asked == call {
@@ -230,7 +240,7 @@ public final class VendorTool: ToolQuestions {
         graceTimer?.cancel()
         hanging = nil
         asked = nil
-        runner.loop.soon { [weak self] in self?.startNext() }
+        awaitTurn()
     }
 
     private func takeAll() -> [Question] {

@@ -42,6 +42,22 @@ struct VendorToolTests {
         #expect(node.violations.isEmpty)
     }
 
+    @Test func `the loop serves its sockets between the starts of the tools of sixteen dies`() throws {
+        let node = try PretendNode([:])
+        let loop = try Loop()
+        let fabric = InventoryCollector(loop, root: HostRoot(node.directory), environment: node.environment)
+        var (answers, started) = (0, [0])
+        for die in 0..<16 { fabric.ping(from: DieID(die), to: "192.0.2.1") { _ in answers += 1 } }
+        let isDone = loop.run(within: timeout) {
+            // A start makes the lock of its die.
+            started.append(((try? Files.list("\(node.directory)/run/lock")) ?? []).count)
+            return answers == 16
+        }
+        #expect(isDone && started.last == 16)
+        // libuv runs timers before and after it polls.
+        #expect(zip(started, started.dropFirst()).allSatisfy { $1 - $0 <= 2 }, "\(started.uniqued)")
+    }
+
     @Test func `a failed start of a tool is not kept as its answer`() throws {
         let node = try PretendNode(["npu_smi": "8005"])
         let loop = try Loop()
