@@ -227,7 +227,9 @@ public final class Agent {
                 driver.give(.found(recipient, $0))
             }
         case .examine(let recipient, let question):
-            let plan = driver.machine.hostPlan(for: question, dialect: questions.software.dialect)
+            let plan: () -> HostPlan = { [driver, questions] in
+                driver.machine.hostPlan(for: question, dialect: questions.software.dialect)
+            }
             questions.answer(question, for: plan) { [driver] in
                 driver.give(.found(recipient, $0))
             }

@@ -37,7 +37,7 @@ public final class FileExaminer {
         let plan = file.hostPlan(of: own.node, interface: interface, dialect: software.dialect)
         switch question {
         case .facts:
-            examiner.examine(plan, at: own.address, stateDirectory: stateDirectory) {
+            examiner.examine({ plan }, at: own.address, stateDirectory: stateDirectory) {
                 var found = $0
                 found.interface = plan.interface
                 completion(found.json)

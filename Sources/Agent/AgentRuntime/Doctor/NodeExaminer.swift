@@ -55,23 +55,23 @@ public final class NodeExaminer {
     }
 
     /// Examines the node of an agent, and listens on the planned ports that are free. Before a launch, only facts that
-    /// change at boot may be cached.
+    /// change at boot may be cached. The plan is read again for the ports, because a shard may be launched meanwhile.
     func examine(
-        _ plan: HostPlan, at address: String, stateDirectory: String, isBeforeLaunch: Bool = false,
-        completion: @escaping (NodeExamination) -> Void
+        _ currentPlan: @escaping () -> HostPlan, at address: String, stateDirectory: String,
+        isBeforeLaunch: Bool = false, completion: @escaping (NodeExamination) -> Void
     ) {
-        let (shards, askedAt) = (plan.shards, loop.now)
+        let (plan, askedAt): (HostPlan, Instant) = (currentPlan(), loop.now)
         examineHost(
             plan, isBeforeLaunch ? .launch : .whole, stateDirectory: stateDirectory, isForPerson: !isBeforeLaunch
         ) {
             [self] found in
             var found = found
             found.address = address
-            found.shards = shards.map { PlannedShard($0) }
+            found.shards = plan.shards.map { PlannedShard($0) }
             if !isBeforeLaunch, let cached, cached.at < askedAt {
                 found.ageSeconds = Int((loop.now - cached.at).inSeconds.rounded(.up))
             }
-            examinePorts(shards, address, found.inventory) {
+            examinePorts({ currentPlan().shards }, address, found.inventory) {
                 found.ports = $0
                 guard let floating = plan.floatingAddress, !isBeforeLaunch else {
                     return completion(found)
@@ -191,15 +191,14 @@ public final class NodeExaminer {
     /// them. The examiner connects to them instead. Ports of a shard that waits for them are bound only for a moment,
     /// as the shard does itself.
     private func examinePorts(
-        _ shards: [ShardOfPlan], _ address: String, _ inventory: NodeInventory,
+        _ currentShards: @escaping () -> [ShardOfPlan], _ address: String, _ inventory: NodeInventory,
         completion: @escaping ([PlannedPort]) -> Void
     ) {
-        func endpoints(_ stage: ShardOfPlan.Stage) -> [Endpoint] {
-            shards.filter { $0.stage == stage }.flatMap(\.endpoints)
-        }
-        let (begun, planned) = (endpoints(.begun), endpoints(.planned))
-        let asked = endpoints(.waitsForPorts) + planned.filter { !listeners.isOpen($0) }
+        let before: [ShardOfPlan] = currentShards()
+        let asked = before.endpoints(.waitsForPorts) + before.endpoints(.planned).filter { !listeners.isOpen($0) }
         ports.conflicts(asked) { [self] conflicts in
+            let shards: [ShardOfPlan] = currentShards()
+            let (begun, planned): ([Endpoint], [Endpoint]) = (shards.endpoints(.begun), shards.endpoints(.planned))
             let taken = conflicts.map { PlannedPort($0.endpoint, .taken, reason: $0.reason) }
             let refused = Set(taken.map(\.endpoint))
             let free = holdsPlannedPorts ? planned.filter { !refused.contains($0) } : []
@@ -258,6 +257,12 @@ public final class NodeExaminer {
             then: { completion($0.map { $0?.description }) })
     }
 
+}
+
+extension [ShardOfPlan] {
+    fileprivate func endpoints(_ stage: ShardOfPlan.Stage) -> [Endpoint] {
+        filter { $0.stage == stage }.flatMap(\.endpoints)
+    }
 }
 
 extension PlannedShard {

@@ -18,7 +18,10 @@ struct QuestionHandler {
     let faults: FaultInjector
     let notes: AgentNotes
 
-    func answer(_ question: NodeQuestion, for plan: HostPlan, completion: @escaping (PeerAnswer) -> Void) {
+    func answer(
+        _ question: NodeQuestion, for currentPlan: @escaping () -> HostPlan, completion: @escaping (PeerAnswer) -> Void
+    ) {
+        let plan: HostPlan = currentPlan()
         switch question {
         // The other answers would be about the deployment of this node's file.
         case .facts, .software, .preflight:
@@ -29,7 +32,7 @@ struct QuestionHandler {
         }
         switch question {
         case .facts(let group):
-            examine(plan, isBeforeLaunch: group != nil) { completion(.document(of: $0)) }
+            examine(currentPlan, isBeforeLaunch: group != nil) { completion(.document(of: $0)) }
         case .reach(let dials, let pings):
             examiner.reach(dials, pings, from: own) { completion(.document(of: $0)) }
         case .software: software.find(for: plan) { completion(.document(of: $0)) }
@@ -39,11 +42,13 @@ struct QuestionHandler {
         }
     }
 
-    private func examine(_ plan: HostPlan, isBeforeLaunch: Bool, completion: @escaping (NodeExamination) -> Void) {
+    private func examine(
+        _ plan: @escaping () -> HostPlan, isBeforeLaunch: Bool, completion: @escaping (NodeExamination) -> Void
+    ) {
         tuner.findUntuned { untuned in
             examiner.examine(plan, at: own.address, stateDirectory: stateDirectory, isBeforeLaunch: isBeforeLaunch) {
                 var found = $0
-                found.interface = plan.interface
+                found.interface = plan().interface
                 found.untuned = untuned
                 found.troubles = notes.problems
                 guard !isBeforeLaunch else { return completion(found) }

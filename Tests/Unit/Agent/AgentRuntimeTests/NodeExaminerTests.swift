@@ -54,11 +54,23 @@ let timeout = Duration.seconds(90)
 
     private func allPorts(_ shard: ShardOfPlan) throws -> [PlannedPort] {
         var found: NodeExamination?
-        examiner.examine(plan([shard]), at: endpoint.host, stateDirectory: node.directory) { found = $0 }
+        examiner.examine({ plan([shard]) }, at: endpoint.host, stateDirectory: node.directory) { found = $0 }
         #expect(loop.run(within: timeout) { found != nil })
         let told = try #require(found)
         #expect(told.address == endpoint.host)
         return told.ports
+    }
+
+    @Test(arguments: [1, 2])
+    func `a shard that is launched during an examination keeps its ports`(readsBeforeLaunch: Int) throws {
+        var (reads, found) = (0, NodeExamination?.none)
+        let current = {
+            reads += 1
+            return plan([shard(reads > readsBeforeLaunch ? .begun : .planned)])
+        }
+        examiner.examine(current, at: endpoint.host, stateDirectory: node.directory) { found = $0 }
+        #expect(loop.run(within: timeout) { found != nil })
+        try StreamListener(loop, on: endpoint) { $0.close() }.close()
     }
 
     @Test(arguments: [ShardOfPlan.Stage.planned, .waitsForPorts])
@@ -76,7 +88,7 @@ let timeout = Duration.seconds(90)
         examiner.examineHost(plan([]), .whole, stateDirectory: node.directory) { found.append($0) }
         try #require(loop.run(within: timeout) { found.count == 1 })
         for count in 2...3 {
-            examiner.examine(plan([]), at: endpoint.host, stateDirectory: node.directory) { found.append($0) }
+            examiner.examine({ plan([]) }, at: endpoint.host, stateDirectory: node.directory) { found.append($0) }
             try #require(loop.run(within: timeout) { found.count == count })
         }
         #expect(found.map { $0.ageSeconds != nil } == [false, false, true])
