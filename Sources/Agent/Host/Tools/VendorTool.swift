@@ -201,7 +201,7 @@ public final class VendorTool: ToolQuestions {
         waiting[0].isRepeated = true
         busyTimer = runner.loop.after(.milliseconds(1500)) { [weak self] in
             self?.busyTimer = nil
-            self?.startNext()
+            self?.awaitTurn()
         }
     }
 
@@ -223,7 +223,7 @@ public final class VendorTool: ToolQuestions {
             othersSince = nil
             return failAll(.timedOut, "another process is running it, and does not end")
         }
-        timer = runner.loop.after(.milliseconds(50)) { [weak self] in self?.startNext() }
+        timer = runner.loop.after(.milliseconds(50)) { [weak self] in self?.awaitTurn() }
     }
 
     /// A killed process may take a moment to end. If it hangs in the driver, it never ends.
