@@ -26,6 +26,7 @@ public final class FileExaminer {
         file = FileExamination(configuration.deployment.with(configuration.setup), on: configuration.nodes)
         stateDirectory = configuration.stateDirectory
         examiner = NodeExaminer(loop, root: configuration.root, environment: environment)
+        examiner.knowsLaunches = false
         software = EngineSoftware(
             loop, configuration, environment: environment, scripts: examiner.engines,
             notes: AgentNotes(of: own.node) { _ in })

@@ -27,6 +27,9 @@ public final class NodeExaminer {
     private var idle = IdleMemory()
     private var scripts = ScriptWatch()
     let listeners: PlannedListeners
+    /// False outside of the agent. Any shard on this host may then be loading, and bind the planned ports later.
+    var knowsLaunches: Bool = true
+    private var hasShards: Bool = false
 
     /// The largest age of a cached inventory. Several doctors within this time get the same one.
     private static let maxAge = Duration.seconds(10)
@@ -111,6 +114,7 @@ public final class NodeExaminer {
                 findOwnProcesses(stateDirectory) { [self] own in
                     found.ownProcesses = (before.processes + own.processes).uniqued
                     found.abandoned = own.abandoned
+                    hasShards = !own.processes.isEmpty || !own.abandoned.isEmpty
                     if plan.isBeforeHandover { scripts.observe(found, at: loop.now) }
                     found.scripts = scripts.state
                     if !holdsPlannedPorts { listeners.releasePlanned() }
@@ -185,7 +189,7 @@ public final class NodeExaminer {
     // MARK: - Ports
 
     /// Scripts that start again need the same ports.
-    private var holdsPlannedPorts: Bool { scripts.state == nil }
+    private var holdsPlannedPorts: Bool { scripts.state == nil && (knowsLaunches || !hasShards) }
 
     /// Checks the planned ports. Ports of a running shard are never bound, not even for a moment, as its engine needs
     /// them. The examiner connects to them instead. Ports of a shard that waits for them are bound only for a moment,

@@ -61,6 +61,17 @@ let timeout = Duration.seconds(90)
         return told.ports
     }
 
+    @Test func `an examination outside of the agent holds no planned port beside a shard`() throws {
+        let stamp = ["GLM_AGENT_STATE": node.directory, "GLM_AGENT_SHARD": "decode-0.g1.r0"]
+        let sleep = ChildSpecification(
+            executable: "/bin/sleep", arguments: ["90"], environment: stamp, isDetached: true)
+        let engine = try ChildProcess(loop, sleep) { _ in }
+        defer { try? engine.kill(SIGKILL) }
+        examiner.knowsLaunches = false
+        #expect(try ports(.planned).isEmpty)
+        try StreamListener(loop, on: endpoint) { $0.close() }.close()
+    }
+
     @Test(arguments: [1, 2])
     func `a shard that is launched during an examination keeps its ports`(readsBeforeLaunch: Int) throws {
         var (reads, found) = (0, NodeExamination?.none)
