@@ -31,7 +31,7 @@ LANES = {"waiting": int(os.environ.get("GLM_TEST_WAITING_SUITES", 6)), "fixed po
 # The longest suites begin first, so that all lanes end at about the same time. These take longer than the number of
 # their tests suggests.
 LONG = re.compile("SimulationTests|.*/(Canary|HungDisk|RealRouter|Bench|LostDisks|Drill|TwoClusters|Loading)Tests")
-# These tests run only in `Tests/run thorough`, or if PATTERN is given. They test the simulator and the real router.
+# These tests run only in `Tests/run thorough`, or if PATTERN is given. They are slow.
 NIGHTLY = ("PlantedBugTests|SeedTests/`(sixty|seeds that once)|EnduranceTests/`after twenty"
            "|RealRouterTests/(?!`the real router drops)")
 IS_NIGHT = "GLM_TEST_NIGHTLY" in os.environ

@@ -188,7 +188,7 @@ public final class NodeExaminer {
 
     // MARK: - Ports
 
-    /// Scripts that start again need the same ports.
+    /// Scripts that start again need the same ports. So may a shard whose launch this examiner does not know.
     private var holdsPlannedPorts: Bool { scripts.state == nil && (knowsLaunches || !hasShards) }
 
     /// Checks the planned ports. Ports of a running shard are never bound, not even for a moment, as its engine needs
