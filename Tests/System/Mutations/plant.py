@@ -28,6 +28,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 COPY = ROOT / ".build" / "planted"
 JUDGES = "Tests/Support/Simulation", "Tests/Support/Worlds", "Tests/Support/GoldenFiles", "Tests/Support/Golden"
+# The copy has only these folders of Tests/Unit.
+CORE_TESTS = "Primitives/*", "Ascend/*", "Deployment/*", "Cluster/*", "Laboratory/*", "NodeTests"
 # A run that takes longer is in an endless loop.
 RUN_SECONDS = 600
 
@@ -85,6 +87,10 @@ def check(bugs):
             bad += 1
             print(f"bugs.txt:{bug['place']}: {bug['bug']}: the line stands {count} times in "
                   f"Sources/{bug['file']}; it must stand there once")
+    built = {folder.name for pattern in CORE_TESTS for folder in (ROOT / "Tests/Unit").glob(pattern)}
+    for target in sorted(set(test_targets(bugs)) - built):
+        bad += 1
+        print(f"bugs.txt: {target} tests no core, so the copy does not have it; name a test of a core")
     if (simulated := len([bug for bug in bugs if is_simulated(bug)])) < LEAST_SIMULATED:
         bad += 1
         print(f"{too_few(simulated)}")

@@ -32,6 +32,10 @@ class TableTests(unittest.TestCase):
     def test_a_line_that_has_gone(self):
         self.assertIn("stands 0 times", self.complaints([table(1, 0)[0] | {"line": "no such line"}]))
 
+    def test_a_test_that_the_copy_cannot_build(self):
+        for target in ("AgentRuntimeTests", "NoSuchTests"):
+            self.assertIn(f"{target} tests no core", self.complaints([table(1, 0)[0] | {"test": f"{target}.Any"}]))
+
 
 if __name__ == "__main__":
     unittest.main()

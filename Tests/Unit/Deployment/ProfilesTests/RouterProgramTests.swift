@@ -55,6 +55,11 @@ import Testing
         #expect(throws: DialectRefusal.self) { try translated("--api-key: secret") }
     }
 
+    @Test func `a group with several caches gets its DP ranks from the router`() throws {
+        let profile = try ProfileCatalog.profile(named: "glm-5.1-w4a8-1p1d-32p-in16k-out1k-50ms")
+        #expect(words(profile.routed(by: Routing(hasAffinity: true, modelNames: []), at: "/w")).contains("--dp-aware"))
+    }
+
     @Test func `a profile for sgl-router is translated for the older router`() throws {
         let profile = try translated("").withRouter(["python", "-m", "sglang_router.launch_router"])
         #expect(words(profile).hasSuffix("--prefill {prefill_url} {bootstrap_port} --decode {decode_url}"))
