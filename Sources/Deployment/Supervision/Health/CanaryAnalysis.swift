@@ -17,9 +17,6 @@ public struct CanaryAnalysis: Sendable {
     private static let findingDelay = Duration.seconds(15)
     /// Users count as answered for this time after their last token.
     private static let userMemory = Duration.seconds(60)
-    /// An operator is called for so many stalls of one group in this time.
-    private static let manyStalls = 3
-    static let stallMemory = Duration.seconds(1800)
 
     private var health: [ShardID: Health] = [:]
     /// The engines that are not verified, each with what its tests get.
@@ -27,8 +24,7 @@ public struct CanaryAnalysis: Sendable {
     /// The engines for which a test waits, and those with a dropped question.
     private var holders: Set<ShardID> = []
     private var wavering: Set<ShardID> = []
-    /// When the recent stalls have ended.
-    private var recoveries: [(shard: ShardID, time: Instant)] = []
+    private var stalls: StallCounter = StallCounter()
     public private(set) var warnings: [CanaryWarning] = []
 
     public init() {}
@@ -45,8 +41,7 @@ public struct CanaryAnalysis: Sendable {
             if holders.contains(shard) { report.delay = .saturated }
             if wavering.contains(shard) { report.dropsQuestion = true }
         }
-        let stalls = recoveries.count { $0.shard == shard }
-        if stalls >= Self.manyStalls { report.stalls = stalls }
+        report.stalls = stalls.count(of: shard)
         report.overrulesProbe = self[shard].overrulesProbe
         return report
     }
@@ -74,11 +69,7 @@ public struct CanaryAnalysis: Sendable {
         markUnknownAnswers(subjects, canary)
         for (route, test) in tests { markLongFailures(route, test, canary) }
         warn(subjects, canary)
-        recoveries.removeAll { now - $0.time > Self.stallMemory }
-        for shard in subjects.map(\.engine.shard) where [.healthy, .saturated].contains(self[shard]) {
-            guard let finding = before[shard]?.finding, finding.isStall, finding.silentNode == nil else { continue }
-            recoveries.append((shard, now))
-        }
+        stalls.observe(subjects.map { ($0.engine.shard, self[$0.engine.shard]) }, at: now)
     }
 
     // MARK: - Signs of health

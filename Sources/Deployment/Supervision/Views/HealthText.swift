@@ -140,7 +140,7 @@ extension TestReport {
     }
 
     public static func text(stalls: Int, of group: String) -> String {
-        let minutes = Int(CanaryAnalysis.stallMemory.inSeconds) / 60
+        let minutes = Int(StallCounter.memory.inSeconds) / 60
         return """
             \(group) has stalled and recovered \(stalls) times in \(minutes) minutes, and the agent does not end it \
             for that. If very long prompts do not explain it, run `glm-agent restart \(group)`
