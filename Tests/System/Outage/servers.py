@@ -117,11 +117,11 @@ class ServerSteps(Steps):
         wait_for("the end of the open request", self._request.done, 3)
 
     def start_second_cluster(self):
-        """It has one node, on the host that runs no agent of the first cluster."""
+        """It has one node, on the host that runs no agent of the first cluster. That host has no NPUs."""
         number, home = self.service.stranger, self.service.directory / "second"
         settings = self.service.settings | {
             "nodes": [{"name": "other", "address": self.network.address(number)}], "http_listen": "off",
-            "profile": tiny_profile(LAYOUTS["one mixed"]), "secret_file": "secret"}
+            "profile": tiny_profile(LAYOUTS["one mixed"]), "secret_file": "secret", "launch_gate": "off"}
         write(home / "secret", os.urandom(32).hex(), 0o600)
         file = write(home / "agent.yaml", json.dumps(settings), 0o600)
         self.service.spawn("second.log", *self.network.inside(number, PROGRAM, "run", "--config", file))
