@@ -78,11 +78,16 @@ class Clock:
         write(self._file.with_suffix(".new"), f"{self._skew + ahead:+d}s\n").rename(self._file)
 
 
+def share_mounts(cluster, directory):
+    """The agents that start later see the mounts below this directory."""
+    run("mount", "--bind", "--make-shared", directory, directory)
+    cluster.callback(run, "umount", "--lazy", directory)
+
+
 def give_weights(cluster):
-    """A directory for the weights. The agents that start later see the mounts on it."""
+    """A directory for the weights, which `hung` can cover."""
     weights = write(cluster.directory / "storage/weights/config.json", "{}").parent
-    run("mount", "--bind", "--make-shared", weights.parent, weights.parent)
-    cluster.callback(run, "umount", "--lazy", weights.parent)
+    share_mounts(cluster, weights.parent)
     cluster.settings["model_path"] = str(weights)
     return weights
 

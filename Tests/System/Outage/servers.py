@@ -32,7 +32,9 @@ class ServerSteps(Steps):
         self._disks = {node: hosts.Disk(node, can_stall=True) for node in self.service.nodes}
 
     def _give_weights(self):
-        self.service.engine.weights = str(hosts.give_weights(self.service))
+        self._weights = [pathlib.Path(f"{node.home}/root{self.service.engine.weights}") for node in self.service.nodes]
+        for weights in self._weights:
+            hosts.share_mounts(self.service, weights.parent)
 
     def _give_clocks(self):
         self._clock = hosts.Clock(self.service.directory / "clock")
@@ -202,4 +204,5 @@ class ServerSteps(Steps):
         self._disks[self._node(target)].fill()
 
     def hang_weights(self):
-        self._troubles.enter_context(hosts.hung(self.service.engine.weights))
+        for weights in self._weights:
+            self._troubles.enter_context(hosts.hung(weights))
