@@ -8,6 +8,7 @@ same output. With `owner`, the rank first opens the store, as rank 0 of a prefil
 import ctypes
 import json
 import mmap
+import os
 import sys
 
 import memfabric_hybrid
@@ -16,7 +17,8 @@ SIZE = 2 << 20
 
 
 def answer(value):
-    print("\nanswer", json.dumps(value), flush=True)
+    # MemFabric's threads cannot write into the middle of a single write.
+    os.write(sys.stdout.fileno(), f"\nanswer {json.dumps(value)}\n".encode())
 
 
 def main(role, store, owner=None):
