@@ -15,7 +15,7 @@ from pathlib import Path
 
 import isolation
 import kubernetes
-from lab import ROOT, Network, chat, output, run, wait_for, write
+from lab import PROGRAM, ROOT, Network, chat, output, run, wait_for, write
 from runtimes import HOME, IMAGE, ready_group
 
 KEY = "key-for-the-test-of-the-manifest"
@@ -43,8 +43,11 @@ class Manifest(unittest.TestCase):
         write(OPERATOR / "secret", os.urandom(32).hex())
         write(OPERATOR / "api-key", KEY)
         write(OPERATOR / MANIFEST, (ROOT / MANIFEST).read_text().replace("IMAGE", IMAGE))
-        commands = re.findall(r"^    kubectl (.*)", PAGE.replace(" node-3 node-4", ""), re.MULTILINE)
-        *steps, cls.status_command = [command.split() for command in commands]
+        run(PROGRAM, "certificate", "--config", OPERATOR / "agent.yaml")
+        os.environ["SSL_CERT_FILE"] = str(OPERATOR / "tls.crt")
+        page = PAGE.replace(" node-3 node-4", "").replace("\\\n", "")
+        *steps, cls.status_command = [line.split() for line in re.findall(r"^    kubectl (.*)", page, re.MULTILINE)]
+        cls.secret_command = steps[0]
         for words in steps:
             cls.kubectl(*words, cwd=OPERATOR)
 
@@ -53,7 +56,8 @@ class Manifest(unittest.TestCase):
         write(OPERATOR / "agent.yaml", json.dumps({
             "cluster": "test", "secret_file": "secret", "model_path": "/data/glm-5.1", "preflight": "off",
             "profile": "glm-5.1-w4a8-16p-in3k5-out1k5-50ms", "api_key_file": "api-key",
-            "nodes": cls.kubectl.settings["nodes"],
+            "nodes": cls.kubectl.settings["nodes"], "endpoint": "balancer",
+            "tls_cert_file": "tls.crt", "tls_key_file": "tls.key",
             "overrides": {"environment": {"GLM_REHEARSAL_LOAD_SECONDS": load_seconds}}}))
 
     def setUp(self):
@@ -85,7 +89,7 @@ class Manifest(unittest.TestCase):
         self.expect_readiness("true")
         group = wait_for("a ready cluster", lambda: ready_group(self.inside("glm-agent", "status", "--json"), after),
                          pause=0.5, details=self.details)
-        url = f"http://{self.network.address(1)}:6688"
+        url = f"https://{self.network.address(1)}:6688"
         self.assertIsNone(chat(url, headers={"Authorization": f"Bearer {KEY}"}).error)
         return group
 
@@ -139,8 +143,7 @@ class Manifest(unittest.TestCase):
 
     def test_a_changed_secret_reaches_the_pods_and_apply_rolls_it_out(self):
         self.configure(load_seconds=0.375)
-        secret = self.kubectl("create", "secret", "generic", "glm-agent", "--from-file=agent.yaml",
-                              "--from-file=secret", "--dry-run=client", "--output=json", cwd=OPERATOR)
+        secret = self.kubectl(*self.secret_command, "--dry-run=client", "--output=json", cwd=OPERATOR)
         write(OPERATOR / "secret.json", secret)
         self.kubectl("replace", "--filename", OPERATOR / "secret.json")
         file = "/etc/glm-agent/agent.yaml"
