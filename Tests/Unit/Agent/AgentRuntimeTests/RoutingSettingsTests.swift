@@ -33,8 +33,9 @@ import YAML
         #expect(!command.contains("--dp-aware"))
     }
 
-    @Test func `a mixed group behind an endpoint gets a router that knows its DP ranks`() throws {
+    @Test func `a group with several caches gets its DP ranks from the router`() throws {
         #expect(try command(read("endpoint: balancer", profile: Self.mixed)).contains("--dp-aware"))
+        #expect(try command(read(profile: "glm-5.1-w4a8-1p1d-32p-in16k-out1k-50ms")).contains("--dp-aware"))
     }
 
     @Test(arguments: [
