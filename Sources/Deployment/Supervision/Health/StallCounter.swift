@@ -30,9 +30,11 @@ struct StallCounter: Sendable {
             case .neverAnswered: break
             }
         }
-        // If one side of a route has shown its own fault, the other has only waited for it.
-        open = stalls.filter { _, stall in
-            !stall.mayLieInPair || !stalls.values.contains { $0.route == stall.route && !$0.mayLieInPair }
+        // If one side of a route restarts or shows a fault, the suspected side has only waited for it.
+        let withoutFault: [GroupName] = all.compactMap { shard, health in
+            let isSound: Bool = stalls[shard]?.mayLieInPair ?? (health.finding == nil)
+            return isSound ? shard.group : nil
         }
+        open = stalls.filter { _, stall in !stall.mayLieInPair || stall.route.allSatisfy(withoutFault.contains) }
     }
 }

@@ -37,10 +37,16 @@ import Testing
         #expect(counts(after: [Self.suspectedPrefill, [.busy, .busy]]) == [3, nil])
     }
 
-    @Test func `a stall that becomes a hard failure does not count`() {
+    @Test(arguments: [frozenDecode, suspectedPrefill])
+    func `a stall that becomes a hard failure of the decode engine counts for no engine`(stall: [Health]) {
         let error = CanaryFinding(
             route: Self.route, .error(Self.route[1], "HTTP 500"), .reportsError,
             since: WallTime(millisecondsSinceEpoch: 0))
-        #expect(counts(after: [Self.frozenDecode, [.busy, .failing(error, nil)]]) == [nil, nil])
+        #expect(counts(after: [stall, [.busy, .failing(error, nil)]]) == [nil, nil])
+    }
+
+    @Test func `a stall does not count for the suspected engine if its partner restarts`() {
+        let onlyPrefill: [Health] = [.unknown]
+        #expect(counts(after: [Self.suspectedPrefill, onlyPrefill]) == [nil, nil])
     }
 }
