@@ -34,12 +34,20 @@ def request(url, body=None, method=None, headers=(), timeout=60, source=None, un
             yield response
 
 
-def ask(url, body=None, **options):
-    """The status and the text of an answer. If no whole answer arrives, the status is None and the text is the
-    error."""
+def ask(url, body=None, limit=None, **options):
+    """The status and the text of an answer. If no whole answer arrives, the status is None and the text is the error.
+
+    smg sends a comment every 15 s on a stalled stream, so a longer timeout never ends it. With `limit`, it ends at the
+    first comment or event after so many seconds.
+    """
+    begun, start = time.monotonic(), b""
     try:
         with request(url, body, **options) as response:
-            return response.status, response.read().decode(errors="replace")
+            while limit and response.chunked and (part := response.read1()):
+                start += part
+                if time.monotonic() - begun > limit:
+                    raise TimeoutError(f"no end after {limit} s")
+            return response.status, (start + response.read()).decode(errors="replace")
     except (OSError, http.client.HTTPException) as error:
         return None, repr(error)
 
@@ -83,7 +91,7 @@ def read_stream(question, status, body):
 
 
 def chat(url, question=Question(), **options):
-    """Streams one chat from the router or the engine at this URL. The options are those of `request`."""
+    """Streams one chat from the router or the engine at this URL. The options are those of `ask`."""
     begun = time.monotonic()
     status, body = ask(f"{url}/v1/chat/completions", question.body(), **options)
     return Chat(question, begun, time.monotonic(), *read_stream(question, status, body))
@@ -96,8 +104,8 @@ class Client:
     `chats` has the results in the order of their ends. `url` and `is_quiet` may be changed at any time.
     """
 
-    def __init__(self, url, questions=(Question(),), users=None, pause=0.5, timeout=15, headers=()):
-        self.url, self.chats, self._headers = url, [], headers
+    def __init__(self, url, questions=(Question(),), users=None, pause=0.5, timeout=15, **options):
+        self.url, self.chats, self._options = url, [], options
         self._questions, self._users, self._pause, self._timeout = itertools.cycle(questions), users, pause, timeout
         self._is_over = threading.Event()
         self._pool = concurrent.futures.ThreadPoolExecutor(1000)
@@ -128,4 +136,4 @@ class Client:
     def _chat(self):
         if self.is_quiet:
             return
-        self.chats.append(chat(self.url, next(self._questions), timeout=self._timeout, headers=self._headers))
+        self.chats.append(chat(self.url, next(self._questions), timeout=self._timeout, **self._options))

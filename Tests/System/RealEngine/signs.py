@@ -94,7 +94,8 @@ class Observer:
         """Begins a fault under traffic, lets the earlier chats end, and records what changes in one window. Returns its
         last counters."""
         self.say(f"{name}:")
-        with Client(self.service.url, [self.question], pause=1.5, timeout=TIMEOUT_SECONDS) as client:
+        with Client(self.service.url, [self.question], pause=1.5, timeout=TIMEOUT_SECONDS,
+                    limit=TIMEOUT_SECONDS) as client:
             time.sleep(2)
             self.steps.perform(steps)
             time.sleep(SETTLE_SECONDS)
@@ -110,8 +111,8 @@ class Observer:
 
     def recover(self, steps):
         self.steps.perform(steps)
-        wait_for("right answers",
-                 lambda: not any(chat(self.service.url, self.question, timeout=20).error for _ in range(2)), 240)
+        wait_for("right answers", lambda: not any(
+            chat(self.service.url, self.question, timeout=20, limit=20).error for _ in range(2)), 240)
 
     def generate(self, dp_rank):
         """The status and the document of decode for a request that passes no router."""
