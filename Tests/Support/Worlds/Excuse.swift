@@ -133,6 +133,8 @@ struct UnevenBounds {
     let load: Duration
     /// Whether another group can take the requests of the one that the fault hits.
     let hasPeer: Bool
+    /// The same for its partner.
+    let hasPartnerPeer: Bool
 
     /// How long requests may fail beside a healthy peer, or while the leader says ready.
     var noticeSeconds: Int { fault.symptom == .wrongText ? searchSeconds : 30 }
@@ -146,11 +148,14 @@ struct UnevenBounds {
     /// silent node, and so a fact.
     var isOnlyLate: Bool { if case .link = fault.part { false } else { fault.symptom == .hang } }
 
-    /// A new leader lacks the open tests of the last one. So it may miss one return of a fault.
-    var secondsPerElection: Int { fault.course == .returns ? 20 : 0 }
+    /// A new leader lacks the open tests of the last one. So it may miss one return of a fault, and must
+    /// watch a stall for its own 17 s. The last leader may have watched it for 16 s.
+    var secondsPerElection: Int { fault.course == .returns ? 20 : isOnlyLate ? 16 : 0 }
 
-    /// An ejected group returns when its bad time has drained. A fault lasts up to 1.3 times its mean.
-    var calmSeconds: Int { hasPeer ? 200 + fault.badSeconds * 13 : 200 }
+    /// An ejected group returns when its bad time has drained. A fault lasts up to 1.3 times its mean. A bad path
+    /// may eject either of its groups.
+    var calmSeconds: Int { hasPeer || isPath && hasPartnerPeer ? 200 + fault.badSeconds * 13 : 200 }
+    private var isPath: Bool { if case .path = fault.part { true } else { false } }
 
     /// A known limit: a router is tested only after its users have got nothing for about 15 s. Then only
     /// the bound of the loads holds.

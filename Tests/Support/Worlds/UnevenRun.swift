@@ -41,7 +41,7 @@ struct UnevenRun {
         partners = world.state.current.filter { [fault] in $0.role.isEngine && $0.role != fault.role }.map(\.id)
         let isRouter = if case .router = fault.part { true } else { false }
         hasPeer = !isRouter && world.state.current.count { [fault] in $0.role == fault.role } > 1
-        bounds = UnevenBounds(fault: fault, load: world.load, hasPeer: hasPeer)
+        bounds = UnevenBounds(fault: fault, load: world.load, hasPeer: hasPeer, hasPartnerPeer: partners.count > 1)
         world.client.isJudging = false
         world.traffic = Traffic(fault)
         world.elect()
