@@ -62,6 +62,7 @@ public struct BadTime: Codable, Hashable, Sendable {
     public func differs(from agreed: BadTime) -> Bool {
         if max(time - agreed.time, agreed.time - time) >= Self.commitStep { return true }
         let isSameFinding = (finding?.answers, finding?.isGuess) == (agreed.finding?.answers, agreed.finding?.isGuess)
+        if finding?.isErrorOfPath != agreed.finding?.isErrorOfPath { return true }
         return isEmpty != agreed.isEmpty || silence != agreed.silence || !isSameFinding
     }
 }

@@ -66,6 +66,9 @@ public struct Canary: Hashable, Sendable {
         var test = RouteTest(offset: offset + Int(now.nanoseconds / 1_000_000_000), at: now)
         let finding = sides(of: route).compactMap(\.engine.finding).first { $0.route.last == route.generator.group }
         test.asked = finding.map { TestKind(slot: max($0.rank ?? 0, 0), rank: $0.rank, isLong: $0.isLong == true) }
+        if finding?.isErrorOfPath == true, finding?.route == route.engines.map(\.group) {
+            test.results.inheritedAt = now
+        }
         return test
     }
 

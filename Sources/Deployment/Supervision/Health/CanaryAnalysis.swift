@@ -175,6 +175,7 @@ public struct CanaryAnalysis: Sendable {
             let results = test.results
             if results.outcome == .refused { return true }
             if results.told != nil, route.engines.contains(where: { self[$0].toldFinding != nil }) { return true }
+            if results.awaitsRelapse { return false }
             guard results.episode == nil, results.outcome == .saturated else {
                 return results.episode == nil && results.outcome == .passed
             }

@@ -139,6 +139,9 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
         return route.count > 1 && indirect.contains(evidence) && !isOwnFault
     }
 
+    /// Whether only some tests fail, and the partner passes them with another group. That is how a bad path shows.
+    var isErrorOfPath: Bool { evidence == .otherServes && isPartial == true && !isGuess }
+
     /// Whether the group still gives right answers, at least to some requests.
     public var answers: Answer {
         if isSlow || isPartial == true { return .yes }

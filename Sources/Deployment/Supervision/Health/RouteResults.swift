@@ -93,8 +93,13 @@ struct RouteResults: Hashable, Sendable {
     /// When the last request of each kind began that has passed.
     private var passedAt: [TestKind: Instant] = [:]
     private(set) var goodAt: Instant?
+    /// When this leader took over the errors of this path. A bad path fills no bad time that would remember them.
+    var inheritedAt: Instant?
 
     init(at now: Instant) { resultAt = now }
+
+    /// Whether passes are too few to refute the inherited errors. Those may come and go.
+    var awaitsRelapse: Bool { inheritedAt.map { resultAt - $0 < Self.recent } ?? false }
 
     /// The episode that is told. A fact that comes and goes is told also between its failures.
     var told: Episode? {
@@ -152,7 +157,7 @@ struct RouteResults: Hashable, Sendable {
             episode
             ?? Episode(
                 since: since, lastGood: wall + (min(goodAt ?? since, since) - now),
-                isRelapse: past?.last.isGuess == false,
+                isRelapse: past?.last.isGuess == false || inheritedAt != nil,
                 first: request.call.kind, last: failure, call: request.call, failedAt: now)
         new.isRepeated = episode != nil
         new.last = failure
@@ -188,5 +193,6 @@ struct RouteResults: Hashable, Sendable {
         outcome = new
         resultAt = now
         if let failedAt = past?.failedAt, now - failedAt > Self.recent * 2 { past = nil }
+        if let time: Instant = inheritedAt, now - time > Self.recent * 2 { inheritedAt = nil }
     }
 }

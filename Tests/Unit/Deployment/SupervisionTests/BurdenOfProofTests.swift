@@ -215,6 +215,19 @@ private let pair = ["prefill-0", "decode-0"]
         #expect(bad.time == .seconds(30))
     }
 
+    @Test func `the next leader learns that partial errors have turned out to be a bad path`() {
+        let times = [CanaryFinding.Evidence.reportsError, .otherServes].map { evidence in
+            var finding = CanaryFinding(
+                route: pair.map { GroupName($0) }, .error(GroupName("decode-0"), "HTTP 500"), evidence,
+                since: WallTime(millisecondsSinceEpoch: 0))
+            finding.isPartial = true
+            var time = BadTime()
+            time.finding = finding
+            return time
+        }
+        #expect(times[1].differs(from: times[0]) && !times[1].differs(from: times[1]))
+    }
+
     @Test func `one error after a long stall ends nothing`() {
         var bench = serving()
         bench.working = "decode-0"

@@ -30,6 +30,8 @@ struct CanaryBench {
         case wavers(questions: [Int], isLong: Bool?)
         /// No request passes between this prefill engine and that decode group. Both work with other partners.
         case losesPath(to: String)
+        /// The same, but each request fails at once.
+        case failsPath(to: String)
         /// Only its answers to long prompts are wrong, or it refuses those.
         case garblesLongPrompts, refusesLongPrompts
         /// It is healthy, and its queue is full. A test still finds a place within a second.
@@ -236,7 +238,7 @@ struct CanaryBench {
                 return (nil, nil)
             case .overflows: return (nil, .refused("HTTP 503"))
             case .frozenDetokenizer, .receivesCache: return (done, nil)
-            case .cutOff: return (nil, .unreachable("no connection"))
+            case .cutOff, .failsPath(call.route.generator.group.name): return (nil, .unreachable("no connection"))
             case .bans(rank): return (.failed("HTTP 500"), .failed("HTTP 500"))
             case .garblesLongPrompts where call.isLong == true: text = "\(text.prefix { $0 != " " }) a b"
             case .refuses,

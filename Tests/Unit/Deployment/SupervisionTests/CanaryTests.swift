@@ -336,6 +336,20 @@ private let mixed = ["mixed-0", "mixed-1"]
         #expect(bench.ending == ["decode-0"])
     }
 
+    @Test(arguments: [5, 20, 38, 42, 47])
+    func `an election does not readmit a group whose path fails again and again`(electedAt: Int) {
+        var bench = serving(["prefill-0", "prefill-1", "decode-0", "decode-1"])
+        for second in 0..<250 {
+            bench.set("prefill-1", second % 50 < 40 ? .failsPath(to: "decode-0") : nil)
+            if second == 100 + electedAt { bench.forget() }
+            let blamed = bench.run(1)
+            if second > 60 { #expect(blamed == ["prefill-1"], "second \(second)") }
+        }
+        bench.forget()
+        bench.run(35)
+        #expect(bench.run(60) == [])
+    }
+
     @Test func `the old passes of a hung peer make no group slow`() {
         var bench = serving(mixed)
         bench.working = "mixed-1"
