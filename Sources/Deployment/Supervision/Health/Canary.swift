@@ -328,10 +328,10 @@ public struct Canary: Hashable, Sendable {
             return test.keepWaiting(for: route.generator, advancing: excused, at: now)
         }
         let late = lateTest(answer, test, since: horizon, at: now)
+        let unqueuedSince: Instant? = late.lacksQueue ? test.request?.calledAt : nil
+        defer { test.request?.unqueuedSince = unqueuedSince }
         guard let holder = late.holder else { return test.fail(late.failure(at: now), at: now, wall: wall) }
-        if late.sides.count == 2 {
-            askForComparison(&test, without: route.engines.filter { !late.advancing.contains($0) })
-        }
+        askForComparison(&test, without: late.waiting, needsRoom: late.lacksQueue)
         let hasTokens = sides(of: route).allSatisfy { $0.hasTokens(at: now) && $0.engine.failingRanks.isEmpty }
         test.keepWaiting(for: holder, advancing: late.advancing, hasTokens: hasTokens, at: now)
     }
@@ -373,11 +373,14 @@ public struct Canary: Hashable, Sendable {
         }
     }
 
-    /// An idle engine may wait for its partner. The same test without it shows whether that partner has room.
-    private mutating func askForComparison(_ test: inout RouteTest, without idle: [ShardID]) {
+    /// An engine may wait for its partner. The same test without it shows whether that partner has room.
+    /// `needsRoom` keeps the budget of a full decode engine.
+    private mutating func askForComparison(_ test: inout RouteTest, without waiting: [ShardID], needsRoom: Bool) {
         guard let request = test.request, !request.isCompared else { return }
-        let sound = siblings(of: request.call.route).filter { tests[$0]?.results.episode == nil }
-        for other in idle.compactMap({ engine in sound.first { !$0.engines.contains(engine) } }) {
+        let sound = siblings(of: request.call.route).filter {
+            tests[$0]?.results.episode == nil && !(needsRoom && subjects[$0.generator]?.isFull == true)
+        }
+        for other in waiting.compactMap({ engine in sound.first { !$0.engines.contains(engine) } }) {
             ask(other, toRepeat: request.call)
             // A route forgets the question if its own request goes on waiting.
             if tests[other]?.request == nil { test.request?.isCompared = true }

@@ -127,6 +127,18 @@ struct LateTest {
         return advancing.count == 2 && prefill.shown.signs?.hasQueue == true ? prefill.shard : nil
     }
 
+    /// Whether both engines of a pair advance, and the holder is a prefill engine without a queue. That hardly explains
+    /// the wait, so their path may be at fault.
+    var lacksQueue: Bool {
+        advancing.count == 2 && holder == sides[0].shard && sides[0].shown.signs?.hasQueue == false
+    }
+
+    /// The engines of a pair that may only wait for their partner.
+    var waiting: [ShardID] {
+        guard sides.count == 2 else { return [] }
+        return lacksQueue ? [sides[1].shard] : sides.filter { $0.sign != .advances }.map(\.shard)
+    }
+
     /// What is known if the test stalls.
     func failure(at now: Instant) -> TestFailure {
         var failure = TestFailure(symptom: .timeout, sign: sides.map(\.sign).max(), working: advancing)

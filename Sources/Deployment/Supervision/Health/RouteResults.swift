@@ -64,7 +64,7 @@ struct Episode: Hashable, Sendable {
     /// One failure may be chance.
     var isConfirmed: Bool {
         if last.isDirect { return true }
-        if last.isGuess { return last.age >= Self.stallPatience * (last.work == nil ? 1 : 2) }
+        if last.isGuess { return isRepeated && last.age >= Self.stallPatience * (last.work == nil ? 1 : 2) }
         return !last.leavesQuestions && (isRepeated || isRelapse)
     }
 
@@ -149,6 +149,7 @@ struct RouteResults: Hashable, Sendable {
         // The time of refusals counts for no other failure.
         if outcome == .refused, !isRefusal { episode = nil }
         var since = min(request.calledAt, now.earlier(by: failure.age))
+        if failure.isGuess, let unqueuedSince: Instant = request.unqueuedSince { since = min(since, unqueuedSince) }
         // After an episode, every second test is of its kind. Each stands for the time since the last one.
         if past != nil, failure.isFinal {
             since = min(since, since.earlier(by: TestSchedule.shortGap * 2).notBefore(passedAt[request.call.kind]))

@@ -19,6 +19,8 @@ struct TestRequest: Hashable, Sendable {
     var calledAt: Instant
     /// Whether another route has the same test. Two routes must not ask each other for ever.
     var isCompared: Bool
+    /// When the last wait began, if no queue has explained it. It is part of the stall that may follow.
+    var unqueuedSince: Instant?
 }
 
 /// What a leader remembers about one route.

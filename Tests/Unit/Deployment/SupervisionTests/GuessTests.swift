@@ -103,6 +103,41 @@ private let stalls: [(String, CanaryBench.Condition)] = [
         #expect((255...300).contains(bench.secondsUntilEnd() ?? 0) && bench.ending == ["prefill-1"])
     }
 
+    @Test(arguments: Array(stride(from: 0, to: 80, by: 3)), [(nil, 25), ("prefill-1", 29)] as [(String?, Int)])
+    func `a stalled path is found soon, whichever test meets it`(phase: Int, row: (working: String?, seconds: Int)) {
+        var bench = serving(two)
+        bench.working = row.working
+        for index in bench.engines.indices { bench.engines[index].answersUsers = true }
+        bench.run(phase)
+        bench.set("prefill-1", .losesPath(to: "decode-0"))
+        #expect(bench.run(row.seconds) == ["prefill-1"])
+    }
+
+    @Test func `a full decode engine gets no comparisons for the slow tests of another one`() {
+        var bench = serving(["prefill-0", "decode-0", "decode-1"])
+        for index in bench.engines.indices { bench.engines[index].answersUsers = true }
+        bench.set("decode-1", .crowded)
+        bench.run(40)
+        let before = bench.calls.count
+        for _ in 1...10 {
+            bench.set("prefill-0", .losesPath(to: "decode-0"))
+            bench.run(7)
+            bench.set("prefill-0", nil)
+            bench.run(10)
+        }
+        #expect(bench.calls[before...].count { $0.route.generator.group.name == "decode-1" } <= 2)
+    }
+
+    @Test(arguments: 0..<20) func `a test that is overtaken for a moment is no finding`(phase: Int) {
+        var bench = serving(two)
+        for index in bench.engines.indices { bench.engines[index].answersUsers = true }
+        bench.run(phase)
+        bench.set("prefill-1", .losesPath(to: "decode-0"))
+        #expect(bench.run(12) == [])
+        bench.set("prefill-1", nil)
+        #expect(bench.run(30) == [])
+    }
+
     @Test(
         arguments: [("mixed-0", .stalls(rank: 2)), ("decode-0", .stalls(rank: 2)), ("decode-0", .hangs(rank: 2))]
             as [(String, CanaryBench.Condition)])
