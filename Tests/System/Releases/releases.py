@@ -57,8 +57,7 @@ def record():
         # The rehearsal ends if a drill disturbs its first request.
         wait_for("the first answer", lambda: "the answer is the known one" in (SITE / "agents.log").read_text())
         changed = SITE / "changed.yaml"
-        text = (SITE / "node-1/agent.yaml").read_text().replace("LOAD_SECONDS: 1", "LOAD_SECONDS: 0.5")
-        changed.write_text(f"{text}\napi_key_file: none\n")
+        changed.write_text((SITE / "node-1/agent.yaml").read_text().replace("LOAD_SECONDS: 1", "LOAD_SECONDS: 0.5"))
         for words in [*ORDERS, f"apply {changed} --yes", "wait ready"]:
             cluster.glm(*words.split())
         told = answers(cluster)

@@ -3,6 +3,7 @@
 
 import Base
 import EventLoop
+import Planning
 import Profiles
 import Shell
 
@@ -83,6 +84,7 @@ struct RehearsalSite {
             engine: rehearsal
             profile_file: \(profileFile)
             model_path: \(Self.modelPath)
+            api_key_file: \(Deployment.noKeyFile)
             host_tuning: "off"
             overrides:
               environment: {GLM_REHEARSAL_LOAD_SECONDS: 1}

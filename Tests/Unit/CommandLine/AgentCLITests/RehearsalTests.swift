@@ -110,6 +110,7 @@ import YAML
             #expect(configuration.controlSocket == node.socket)
             #expect(configuration.engine == .rehearsal)
             #expect(configuration.hostTuning == .off)
+            #expect(configuration.keyError == nil)
             #expect(configuration.profile.environment.contains(NamedValue("GLM_REHEARSAL_LOAD_SECONDS", "1")))
             #expect(try configuration.findOwnNode(on: .current()).interface == "lo")
         }
