@@ -52,7 +52,11 @@ public struct DeploymentFile: Sendable {
         let ofNodes = ConfigurationReader.fields.filter {
             !(Self.fields + ["cluster"]).contains($0)
         }
-        if ofNodes.allSatisfy({ document[$0] == nil }) {
+        if ofNodes.allSatisfy({ document[$0] == nil }) || document["nodes"] == nil && document["cluster"] == nil {
+            for name in ofNodes {
+                top[name]?.report(
+                    "this is a setting of the nodes, and the file lists none. Write it in the whole agent.yaml")
+            }
             let fields = top.fields(ConfigurationReader.fields)
             (cluster, whole) = (fields?["cluster"]?.string(), nil)
             deployment = try log.result(fields.flatMap { own.deployment($0, nodes: nil) })

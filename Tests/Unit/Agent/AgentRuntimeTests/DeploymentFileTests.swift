@@ -105,6 +105,13 @@ import YAML
         #expect(try whole.deployment == read(Self.smallest).deployment)
     }
 
+    @Test(arguments: ["firewall: off", "peer_port: 7"])
+    func `a setting of the nodes in a file without nodes is named`(line: String) {
+        let error = #expect(throws: ConfigurationError.self) { try read(Self.smallest + line) }
+        let text = error.map { "\($0)" } ?? ""
+        #expect(text.contains("\(line.prefix { $0 != ":" }): this is a setting of the nodes"), "\(text)")
+    }
+
     @Test func `each change is named with its old and its new value`() throws {
         let new = """
             groups: {prefill: 2}
