@@ -8,6 +8,7 @@ from on_cpu import models
 from sglang.srt.distributed.parallel_state import GroupCoordinator
 from sglang.srt.layers import dp_attention
 from sglang.srt.managers.scheduler import Scheduler
+from sglang.srt.mem_cache.allocator import paged
 
 EntryClass = models.EntryClass
 
@@ -30,6 +31,21 @@ def copy_rows(target, source, _, start, count, starts_in_source):
     target[:count] = source[:count]
 
 
+class PageKernel:
+    """Replaces the two Triton kernels that allocate pages. It calls SGLang's own function, as the NPU does."""
+
+    def __getitem__(self, _):
+        return self.allocate
+
+    @staticmethod
+    def allocate(*arguments):
+        *lengths, last_places, free_pages, places, _, page_size = arguments
+        # A step of decode passes no prefix, and adds one token.
+        prefixes = lengths[0] if len(lengths) == 2 else lengths[0] - 1
+        paged.alloc_extend_naive(prefixes, lengths[-1], last_places, free_pages, places, page_size, "cpu")
+
+
+paged.alloc_extend_kernel = paged.alloc_decode_kernel = PageKernel()
 torch.tensor = unpinned(torch.tensor)
 dp_attention.memcpy_triton = copy_rows
 
