@@ -39,7 +39,6 @@ def main(engine, is_old):
 
         expect("the ranks without a field", ranks(), {0, 1})
         expect("the ranks with routed_dp_rank", ranks(routed_dp_rank=1), {1})
-        expect("the ranks with data_parallel_rank", ranks(data_parallel_rank=1), {1} if is_old else {0, 1})
 
         text, before = prompt(3 * PAGE), total("cached_tokens")
         cases = [(text, 0, None), (text, 0, None), (f"{text} {prompt(5)}", 0, None), (text, 1, None), (text, 0, "salt")]
@@ -47,12 +46,18 @@ def main(engine, is_old):
         expect("the cached tokens", cached, [0, 2 * PAGE, 3 * PAGE, 0, 0])
         expect("the cached tokens in the metrics", total("cached_tokens") - before, sum(cached))
 
-        text = prompt(3 * PAGE)
-        body = {"model": "glm-5", "prompt": text, "max_tokens": 1}
-        for _ in range(2):
-            ask(f"{url}/v1/completions", body, headers={"X-Data-Parallel-Rank": "1"})
-        cached = [generate(text, routed_dp_rank=rank)["cached_tokens"] for rank in (0, 1)]
-        expect("the cached tokens after the header X-Data-Parallel-Rank", cached, [0, 2 * PAGE])
+        def cached_after_completions(headers=(), **fields):
+            text = prompt(3 * PAGE)
+            for _ in range(6):
+                ask(f"{url}/v1/completions", {"model": "glm-5", "prompt": text, "max_tokens": 1} | fields,
+                    headers=headers)
+            return [generate(text, routed_dp_rank=rank)["cached_tokens"] for rank in (0, 1)]
+
+        expect("the cached tokens after the header X-Data-Parallel-Rank",
+               cached_after_completions({"X-Data-Parallel-Rank": "1"}), [0, 2 * PAGE])
+        # SGLang 0.5.15 reads this field only in OpenAI's formats.
+        expect("the cached tokens after data_parallel_rank", cached_after_completions(data_parallel_rank=1),
+               [0 if is_old else 2 * PAGE, 2 * PAGE])
 
 
 if __name__ == "__main__":
