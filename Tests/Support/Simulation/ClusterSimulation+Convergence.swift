@@ -26,12 +26,18 @@ extension ClusterSimulation {
                 && cluster.hasConverged || cluster.restsAsOrdered
         }
         let longestTrial = longestTrial
-        // A node that has flapped gets a rank only after its hold.
-        guard
-            advance(upTo: limit - viewTime, until: isSettled) || advance(upTo: longestHold, until: isSettled)
-                || advance(upTo: longestReturn, until: isSettled) || advance(upTo: longestTrial, until: isSettled)
-        else {
-            return invariants.broken("not converged \(limit) after the last fault: \(missing)")
+        if !advance(upTo: limit - viewTime, until: isSettled) {
+            // Several obstacles in a row taint a node for ten minutes. That would be a fault after the last one.
+            let obstacleChance = configuration.obstacleChance
+            configuration.obstacleChance = 0
+            defer { configuration.obstacleChance = obstacleChance }
+            // A node that has flapped gets a rank only after its hold.
+            guard
+                advance(upTo: longestHold, until: isSettled) || advance(upTo: longestReturn, until: isSettled)
+                    || advance(upTo: longestTrial, until: isSettled)
+            else {
+                return invariants.broken("not converged \(limit) after the last fault: \(missing)")
+            }
         }
         guard hasConverged else { return invariants.checkEnd(self) }
         let launches = counters["launches"]
