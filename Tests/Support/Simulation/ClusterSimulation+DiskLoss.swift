@@ -18,6 +18,9 @@ struct DiskLossWatch {
     let orders: Orders
     /// The cluster whose data is lost.
     let cluster: ClusterNumber?
+    /// The shared store that an operator had stopped, if another prefill group served. A new cluster cannot tell that
+    /// from a store in that other group. It keeps the service, and needs an operator for the stopped group.
+    let stoppedStore: ShardID?
     /// Whether a new cluster was formed, because no reachable node had the log of the former one.
     var hasFormedNewCluster = false
     /// Whether a node with data then returned and replaced the new cluster.
@@ -53,7 +56,7 @@ extension ClusterSimulation {
         let members = memberIndices
         diskLossWatch = DiskLossWatch(
             members: members, serving: servingEngines(state), orders: DiskLossWatch.Orders(state),
-            cluster: newestMachine?.consensus.participants.cluster)
+            cluster: newestMachine?.consensus.participants.cluster, stoppedStore: stoppedStore(state))
         let lossRate: Double = chance.pick([0.3, 0.6, 1])
         let lateRate: Double = chance.pick([0, 0, 0.3])
         for index in members where chance.chance(0.8) {
@@ -69,6 +72,10 @@ extension ClusterSimulation {
             invariants.broken(
                 "\(configuration.convergenceLimit) after disks were lost, the cluster has not converged: \(missing)"
             )
+        }
+        if diskLossWatch?.stoppedStore != nil, diskLossWatch?.hasFormedNewCluster == true {
+            advance(to: now + configuration.convergenceLimit)
+            if !serves { invariants.broken("the former owner of the store has ended the service") }
         }
         advance(to: now + configuration.calmEnd)
         checkOrders()
@@ -169,6 +176,11 @@ extension ClusterSimulation {
     }
 
     /// Whether all nodes follow one leader in one cluster, and everything that served still serves.
+    private func stoppedStore(_ state: ReplicatedState) -> ShardID? {
+        guard fabric.sharesStore, let owner = state.plan?.storeOwner, !state.isWanted(owner) else { return nil }
+        return answeringMasters.first { $0.group.role == .prefill && $0.group.name != owner }?.engine.store
+    }
+
     private var hasRecovered: Bool {
         guard let watch = diskLossWatch, let newest = newestMachine, let leader = newest.consensus.leader
         else { return false }
@@ -180,7 +192,9 @@ extension ClusterSimulation {
         }
             && watch.serving.keys.allSatisfy { shard in
                 newest.state.current(of: shard.group).map { $0.id == shard.id && $0.hasLoaded } ?? false
-            } && (!watch.hasFormedNewCluster || newest.status(at: now, wall: wall(of: 0)).ready)
+            }
+            && (!watch.hasFormedNewCluster || newest.status(at: now, wall: wall(of: 0)).ready
+                || watch.stoppedStore != nil && serves)
     }
 
     private mutating func checkOrders() {

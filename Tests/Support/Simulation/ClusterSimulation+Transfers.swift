@@ -105,6 +105,7 @@ extension ClusterSimulation {
         guard fabric.sharesStore else { return true }
         guard let store = prefill.engine.store, store == decode.engine.store else { return false }
         // Connected groups keep each other's addresses if an operator stops the owner.
+        if diskLossWatch?.stoppedStore == store { return true }
         return hosts.contains { $0.engines[store] != nil } || newestMachine?.state.isWanted(store.group) == false
     }
 
