@@ -175,12 +175,12 @@ extension ClusterSimulation {
         invariants.broken("\(shard) served, and is ended though only disks were lost")
     }
 
-    /// Whether all nodes follow one leader in one cluster, and everything that served still serves.
     private func stoppedStore(_ state: ReplicatedState) -> ShardID? {
         guard fabric.sharesStore, let owner = state.plan?.storeOwner, !state.isWanted(owner) else { return nil }
         return answeringMasters.first { $0.group.role == .prefill && $0.group.name != owner }?.engine.store
     }
 
+    /// Whether all nodes follow one leader in one cluster, and everything that served still serves.
     private var hasRecovered: Bool {
         guard let watch = diskLossWatch, let newest = newestMachine, let leader = newest.consensus.leader
         else { return false }
