@@ -186,6 +186,9 @@ public struct CanaryAnalysis: Sendable {
         }
         // Without a route, no test could refute the finding.
         guard !tests.isEmpty, !isRefuted else { return }
+        if tests.values.contains(where: { $0.results.awaitsRelapse && $0.results.goodAt != nil }) {
+            finding.isDamped = true
+        }
         health[engine.shard] = subject.trustsTests ? .failing(finding, nil) : .neverAnswered(finding)
     }
 

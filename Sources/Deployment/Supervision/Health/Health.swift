@@ -121,6 +121,8 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
     public var silentNode: NodeID?
     /// Whether the group also fails its probe, or loses its output. The evidence may be only a comparison even then.
     var hasOwnSigns: Bool?
+    /// Whether a leader keeps it although the tests pass. The next one does not, so elections cannot prolong it.
+    var isDamped: Bool?
 
     public init(route: [GroupName], rank: Int? = nil, _ symptom: Symptom, _ evidence: Evidence, since: WallTime) {
         self.route = route
@@ -140,7 +142,7 @@ public struct CanaryFinding: Codable, Hashable, Sendable {
     }
 
     /// Whether only some tests fail, and the partner passes them with another group. That is how a bad path shows.
-    var isErrorOfPath: Bool { evidence == .otherServes && isPartial == true && !isGuess }
+    var isErrorOfPath: Bool { evidence == .otherServes && isPartial == true && !isGuess && isDamped != true }
 
     /// Whether the group still gives right answers, at least to some requests.
     public var answers: Answer {

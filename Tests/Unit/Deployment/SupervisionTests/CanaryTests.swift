@@ -350,6 +350,22 @@ private let mixed = ["mixed-0", "mixed-1"]
         #expect(bench.run(60) == [])
     }
 
+    @Test(arguments: [8, 20, 28])
+    func `frequent elections do not keep the finding of a path that works again`(termSeconds: Int) {
+        var bench = serving(["prefill-0", "prefill-1", "decode-0", "decode-1"])
+        for second in 0..<140 {
+            bench.set("prefill-1", second % 50 < 40 ? .failsPath(to: "decode-0") : nil)
+            bench.run(1)
+        }
+        #expect(bench.failing["prefill-1"]?.isPartial == true)
+        bench.set("prefill-1", nil)
+        for _ in 0..<2 {
+            bench.forget()
+            bench.run(termSeconds)
+        }
+        #expect(bench.failing.isEmpty)
+    }
+
     @Test func `the old passes of a hung peer make no group slow`() {
         var bench = serving(mixed)
         bench.working = "mixed-1"
