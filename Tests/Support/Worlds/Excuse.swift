@@ -148,9 +148,9 @@ struct UnevenBounds {
     /// silent node, and so a fact.
     var isOnlyLate: Bool { if case .link = fault.part { false } else { fault.symptom == .hang } }
 
-    /// A new leader lacks the open tests of the last one. So it may miss one return of a fault, and must
-    /// watch a stall for its own 17 s. The last leader may have watched it for 16 s.
-    var secondsPerElection: Int { fault.course == .returns ? 20 : isOnlyLate ? 16 : 0 }
+    /// A new leader lacks the open tests of the last one. So it may miss one return of a fault. Of a stall it loses the
+    /// time that the last leader had `watched` it. That leader had to tell it after 17 s.
+    func secondsOfElection(watched: Int) -> Int { fault.course == .returns ? 20 : isOnlyLate ? min(watched, 16) : 0 }
 
     /// An ejected group returns when its bad time has drained. A fault lasts up to 1.3 times its mean. A bad path
     /// may eject either of its groups.

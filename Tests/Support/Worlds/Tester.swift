@@ -21,6 +21,12 @@ struct Tester {
     /// When an engine was last new, or did not work.
     private var changedAt = Duration.zero
 
+    /// How long the oldest test has waited for its answer.
+    func longestWait(at now: Instant) -> Int {
+        let began: [Int64] = open.filter { $0.call.readsOnly != true }.map(\.call.request)
+        return began.min().map { Int(now.nanoseconds / 1_000_000 - $0) / 1000 } ?? 0
+    }
+
     /// The tester of the next leader has no readings. So it needs the whole time for what is still in doubt.
     func successor(at now: Duration) -> Tester {
         var new = Tester()

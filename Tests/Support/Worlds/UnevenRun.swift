@@ -87,10 +87,11 @@ struct UnevenRun {
         if second == nextSwitch { switchFault() }
         if let term = fault.termSeconds, second % term == 3 {
             world.note("ELECTION")
+            let lost: Int = bounds.secondsOfElection(watched: world.leader.tester.longestWait(at: world.instant))
             world.elect()
-            untoldSeconds = max(untoldSeconds - bounds.secondsPerElection, 0)
+            untoldSeconds = max(untoldSeconds - lost, 0)
             // A stall leaves no bad time that would keep its group ejected. So each return must be found again.
-            if bounds.isOnlyLate { harmSeconds = max(harmSeconds - bounds.secondsPerElection, 0) }
+            if bounds.isOnlyLate { harmSeconds = max(harmSeconds - lost, 0) }
         }
         second += 1
         world.passSecondOfTraffic()
