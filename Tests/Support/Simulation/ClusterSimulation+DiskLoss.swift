@@ -14,7 +14,7 @@ struct DiskLossWatch {
     /// The nodes of the cluster when the disks were lost, by index.
     let members: [Int]
     /// The engines that served when the disks were lost, and their hosts.
-    let serving: [ShardID: Int]
+    var serving: [ShardID: Int]
     let orders: Orders
     /// The cluster whose data is lost.
     let cluster: ClusterNumber?
@@ -73,12 +73,31 @@ extension ClusterSimulation {
                 "\(configuration.convergenceLimit) after disks were lost, the cluster has not converged: \(missing)"
             )
         }
-        if diskLossWatch?.stoppedStore != nil, diskLossWatch?.hasFormedNewCluster == true {
-            advance(to: now + configuration.convergenceLimit)
-            if !serves { invariants.broken("the former owner of the store has ended the service") }
+        if let store: ShardID = diskLossWatch?.stoppedStore, diskLossWatch?.hasFormedNewCluster == true {
+            repairForgottenStore(of: store.group)
         }
         advance(to: now + configuration.calmEnd)
         checkOrders()
+    }
+
+    /// The others must serve while the owner fails. An alert must call the operator, and the guide's step must work.
+    private mutating func repairForgottenStore(of owner: GroupName) {
+        advance(to: now + configuration.convergenceLimit)
+        if !serves { return invariants.broken("the former owner of the store has ended the service") }
+        // A node with the former log may have returned meanwhile.
+        guard diskLossWatch?.hasFormedNewCluster == true, let state: ReplicatedState = newestMachine?.state
+        else { return }
+        if state.record(of: owner).failures < 2 {
+            return invariants.broken("\(owner) cannot rejoin its store, and GlmGroupKeepsFailing is silent")
+        }
+        diskLossWatch?.serving = [:]
+        invariants.everythingTouched = true
+        askAnyMember(.propose(.stop(nil)))
+        advance(upTo: configuration.convergenceLimit) { $0.hosts.allSatisfy(\.engines.isEmpty) }
+        askAnyMember(.propose(.start(nil)))
+        if !advance(upTo: configuration.convergenceLimit, until: \.hasConverged) {
+            invariants.broken("stop and start have not repaired the store: \(missing)")
+        }
     }
 
     /// Whether all files list all nodes of the cluster. Without data, an agent knows the other nodes only from its
