@@ -12,7 +12,7 @@ extension ClusterSimulation {
     /// The leader sends its view every two seconds.
     private static let oldestViewSeconds = 2.5
 
-    /// After all repairs, the cluster must converge in time and then stay stable. Nobody helps it.
+    /// After all repairs, the cluster must converge in time and then stay stable. Only a halted rollout gets help.
     mutating func awaitConvergence() {
         // Random launch obstacles continue after the repairs, and each delays a launch by up to ten seconds.
         let limit = configuration.convergenceLimit * (configuration.obstacleChance > 0 ? 2 : 1)
@@ -35,6 +35,7 @@ extension ClusterSimulation {
             guard
                 advance(upTo: longestHold, until: isSettled) || advance(upTo: longestReturn, until: isSettled)
                     || advance(upTo: longestTrial, until: isSettled)
+                    || resumeHaltedRollout() && advance(upTo: limit, until: isSettled)
             else {
                 return invariants.broken("not converged \(limit) after the last fault: \(missing)")
             }
@@ -51,6 +52,16 @@ extension ClusterSimulation {
         if counters["launches"] != launches || !hasConverged {
             invariants.broken("the cluster had converged and did not stay so: \(missing)")
         }
+    }
+
+    /// A rollout without a trial halts after a failure. The old groups must serve, and the status must call the
+    /// operator, who then restarts the group.
+    private mutating func resumeHaltedRollout() -> Bool {
+        guard let machine: NodeMachine = newestMachine, let group: GroupName = machine.state.groupThatHaltsRollout,
+            serves, machine.status(at: now, wall: wall(of: 0)).rollout?.isHalted == true
+        else { return false }
+        askAnyMember(.propose(.restart(group)))
+        return true
     }
 
     /// Whether a fallback runs that must end by itself.
