@@ -72,6 +72,11 @@ import Testing
         Self.result(of: try .scenario(seed: seed, drawsSecondGroups: false))
     }
 
+    @Test(arguments: [1714] as [UInt64])
+    func `seeds that once failed with two groups of each role break no invariant any more`(seed: UInt64) throws {
+        Self.result(of: try .scenario(seed: seed))
+    }
+
     @Test(arguments: [360, 515, 597, 670, 1004, 1441, 2277, 2585, 9869] as [UInt64])
     func `seeds that once failed with drawn times break no invariant any more`(seed: UInt64) throws {
         Self.result(of: try SimulationConfiguration.scenario(seed: seed, drawsSecondGroups: false).withDrawnTimes())
