@@ -23,7 +23,8 @@ public struct CertificateAuthority {
     }
 
     public init(pem: [UInt8], from path: String) throws(PlainError) {
-        let (chain, raw): ([OpaquePointer], OpaquePointer) = (readCertificates(pem), try readKey(pem, from: path))
+        let raw: OpaquePointer = try readKey(pem, from: path)
+        let chain: [OpaquePointer] = readCertificates(pem)
         defer {
             chain.forEach(X509_free)
             EVP_PKEY_free(raw)

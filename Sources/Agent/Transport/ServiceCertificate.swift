@@ -48,7 +48,8 @@ public struct ServiceCertificate: Hashable, Sendable {
 
     /// - Throws: why no router can use this key with the certificate.
     public func check(key: [UInt8], from path: String) throws(PlainError) {
-        let (chain, raw): ([OpaquePointer], OpaquePointer) = (readCertificates(pem), try readKey(key, from: path))
+        let raw: OpaquePointer = try readKey(key, from: path)
+        let chain: [OpaquePointer] = readCertificates(pem)
         defer {
             chain.forEach(X509_free)
             EVP_PKEY_free(raw)
