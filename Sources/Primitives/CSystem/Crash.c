@@ -42,9 +42,12 @@ void csystem_keep_memory_private(void) {
     if (getenv("SWIFT_BACKTRACE") != NULL) {
         return;
     }
-    // The handler needs its own stack after an overflow.
+    // The handler needs its own stack after an overflow. A sanitizer has set one, and unmaps it when the thread ends.
     static char stack[128 << 10];
-    sigaltstack(&(stack_t){.ss_sp = stack, .ss_size = sizeof stack}, NULL);
+    stack_t present;
+    if (sigaltstack(NULL, &present) == 0 && present.ss_flags & SS_DISABLE) {
+        sigaltstack(&(stack_t){.ss_sp = stack, .ss_size = sizeof stack}, NULL);
+    }
     const struct sigaction action = {.sa_handler = report_crash, .sa_flags = SA_ONSTACK | SA_RESETHAND};
     const int crashes[] = {SIGQUIT, SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGTRAP};
     for (size_t index = 0; index < sizeof crashes / sizeof *crashes; index++) {
