@@ -72,7 +72,7 @@ import Testing
         Self.result(of: try .scenario(seed: seed, drawsSecondGroups: false))
     }
 
-    @Test(arguments: [1714] as [UInt64])
+    @Test(arguments: [1714, 4055] as [UInt64])
     func `seeds that once failed with two groups of each role break no invariant any more`(seed: UInt64) throws {
         Self.result(of: try .scenario(seed: seed))
     }
