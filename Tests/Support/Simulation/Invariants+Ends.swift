@@ -73,7 +73,6 @@ extension Invariants {
             // The next plan may be committed together with the end.
             guard planned == nil else { return yieldsNodes(instance, state) || endsWithPeer(instance, taker, state) }
             return mustLeave || isBorrowed || wasObsolete(instance, state) || mayPreempt(instance, for: taker, state)
-                || cannotRegainLentNodes(instance, from: taker, state, at: now)
         case .jointRestart:
             return fabric.breaksLoneRestarts && histories.values.contains(where: \.hasFailedTransfer)
         case .decodeRankLimit:
@@ -115,17 +114,6 @@ extension Invariants {
         return state.deployment.flatMap {
             state.deployment(ofRevision: instance.revision)?.canPair(with: $0)
         } == false
-    }
-
-    /// A drain may borrow the nodes of a group. If it is taken back, no plan gives that group a node that is absent.
-    private func cannotRegainLentNodes(
-        _ instance: Instance, from taker: GroupName, _ state: ReplicatedState, at now: Instant
-    ) -> Bool {
-        state.current.contains { $0.role == taker.role && maintenance.excuses($0) }
-            && state.plan?.groups.contains { $0.role == instance.role } == true
-            && instance.nodes.compactMap { indexOfNode[$0] }.contains {
-                disturbances.lasted(stableView - .seconds(2), of: $0, within: Self.lateAgreement, at: now)
-            }
     }
 
     /// Whether another role takes nodes of a group. The group may get other nodes for them.
