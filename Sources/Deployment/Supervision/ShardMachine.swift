@@ -89,11 +89,14 @@ public struct ShardMachine: Hashable, Sendable {
     /// The last observation. Nil if the schedulers are not observed.
     public private(set) var schedulers: SchedulerReport?
     public var policy: SupervisionPolicy
+    /// Whether the agreed state says that its generation has served. A restarted agent has not seen that itself.
+    public var hasServed: Bool = false
     public private(set) var nextDeadline: Instant?
     /// When the engine's process started or was adopted.
     private var loadingSince: Instant?
     /// When the engine's process started. Nil if that is unknown.
     private var startedAt: Instant?
+    private var isAdopted: Bool = false
     /// Whether this agent has seen the load before its end. Otherwise the first answer says nothing about its time.
     private var seesLoad = false
     /// When the agent first read in the log that the engine serves. After a restart of the agent this can be later than
@@ -168,6 +171,7 @@ public struct ShardMachine: Hashable, Sendable {
             running(processID, at: now)
         case .adopted(let processID, let age):
             startedAt = age.map(now.earlier)
+            isAdopted = true
             running(processID, at: now)
         case .lingers(let processIDs): lose(.unkillable(processIDs: processIDs), at: nil)
         case .exited(let status, let endedAt, let logTail):
@@ -290,6 +294,7 @@ public struct ShardMachine: Hashable, Sendable {
         isProbing = false
         // Even if rank 0 answers well, a scheduler is missing.
         guard loss == nil else { return }
+        if report.state == .loading, isAdopted, hasServed, result != .answers { report.state = .ready }
         switch (report.state, result) {
         case (.loading, .answers), (.ready, .answers), (.unresponsive, .answers):
             if report.state == .loading, seesLoad { report.loadTime = startedAt.map { now - $0 } }

@@ -121,6 +121,7 @@ struct LocalShards: NodePart, Sendable {
         var limits = timing
         if case .end = input { limits.stopGrace = StopRules(view: view).grace(of: shard) }
         machine.policy.timing = limits
+        machine.hasServed = state.instance(shard.id)?.hasLoaded == true
 
         var effects: [ShardAction] = []
         machine.step(input, at: now, wall: wall, into: &effects)

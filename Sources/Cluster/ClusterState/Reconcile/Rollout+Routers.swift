@@ -46,9 +46,7 @@ extension Rollout {
             case .listed(let urls):
                 let agrees = urls.contains(worker.url) == engine.takesTraffic
                 return !agrees && !isLeftBehind(router, with: engine)
-            case .untold:
-                // A router that hangs in its start is replaced only while engines serve. So they cannot wait for it.
-                return !isAbandoned(router) && (state.isServing || seen[router].verdict.answers != .no)
+            case .untold: return !isAbandoned(router)
             case .irrelevant: return false
             }
         }?.name

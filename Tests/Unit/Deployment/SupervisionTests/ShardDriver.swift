@@ -7,7 +7,7 @@ struct ShardDriver {
     static let policy = SupervisionPolicy()
     static let wallStart: Int64 = 1_795_547_128_120
 
-    private(set) var machine: ShardMachine
+    var machine: ShardMachine
     private(set) var now = Instant.zero
     /// The actions after the last input.
     private(set) var actions: [ShardAction] = []

@@ -331,6 +331,37 @@ import Testing
         #expect(shard.report.loadTime == load)
     }
 
+    @Test(arguments: [ProbeResult.failing("timeout"), .erring("HTTP 500"), .starting("HTTP 503"), .refused])
+    func `an adopted shard that has served gets only the time of a hang`(result: ProbeResult) {
+        var shard = ShardDriver()
+        shard.machine.hasServed = true
+        shard.take(.adopted(processID: 4711), .tick)
+        #expect(!shard.report.isHealthy)
+        shard.take(.probed(result))
+        #expect(shard.report.reason == .probesFail(for: .zero, result))
+        shard.wait(ShardDriver.policy.unresponsiveAfter)
+        shard.take(.probed(result))
+        #expect(shard.state == .unresponsive)
+    }
+
+    @Test func `a shard that this agent has started loads until its own probe passes`() {
+        var shard = ShardDriver.loading()
+        shard.machine.hasServed = true
+        shard.take(.tick, .probed(.refused))
+        #expect(shard.state == .loading)
+    }
+
+    @Test func `an adopted router that has served may lack workers for any time`() {
+        var shard = ShardDriver()
+        shard.machine.hasServed = true
+        shard.take(.adopted(processID: 4711), .tick, .probed(.starting("HTTP 503")))
+        shard.wait(.seconds(1))
+        shard.take(.probed(.idle("HTTP 503")))
+        shard.wait(ShardDriver.policy.unresponsiveAfter * 10)
+        shard.take(.probed(.idle("HTTP 503")))
+        #expect(shard.state == .ready && shard.report.reason == .noWorkers("HTTP 503"))
+    }
+
     @Test func `an adopted shard with only leftover processes never becomes ready again`() {
         var shard = ShardDriver()
         shard.take(.adopted(processID: 4711))
