@@ -23,6 +23,11 @@ public struct Holding: Hashable, Sendable {
     /// False if the group only had these nodes before it stopped fitting.
     public var isAssigned: Bool
     public var activity = Activity.waiting
+    /// Whether a `waiting` group runs all the same. It is ejected then, or has a silent host.
+    public var isRunning: Bool = false
+
+    /// Whether the group keeps its nodes if they are all free. A plan may have lent them for an order that is over.
+    var hasClaim: Bool { isAssigned || activity > .waiting || activity == .waiting && isRunning }
 }
 
 /// The holdings of all groups.

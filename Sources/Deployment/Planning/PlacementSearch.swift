@@ -61,7 +61,7 @@ struct PlacementSearch {
         var placement = kept
         var tries = shapes.count + Self.maximumRetries
         if groupThatNeverFits != nil || !complete(&placement, shapes.indices, tries: &tries) {
-            let assigned = holdings.groups.filter { $0.isAssigned || $0.activity > .waiting }
+            let assigned = holdings.groups.filter(\.hasClaim)
             placement = placeSome(kept: kept, assigned: Set(assigned.map(\.group)))
         }
         Preemption(search: self, holdings: holdings, kept: kept).apply(to: &placement)
@@ -120,7 +120,7 @@ struct PlacementSearch {
         placement.assign(holders, to: group)
     }
 
-    /// Places as many groups as possible. A group that is assigned, loads or serves keeps its nodes if it has all.
+    /// Places as many groups as possible. A group with a claim keeps its nodes if it has all.
     /// Free nodes go first to the roles without a group, then to other groups, and last to ranks that only should move.
     private func placeSome(kept: Placement, assigned: Set<GroupName>) -> Placement {
         var placement = kept

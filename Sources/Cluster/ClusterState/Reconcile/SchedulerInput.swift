@@ -219,6 +219,7 @@ public struct SchedulerInput: Sendable {
                 }
             }
             holdings.groups[index].activity = activity(of: holdings.groups[index], current)
+            holdings.groups[index].isRunning = current != nil
         }
         // A group that a change has removed stays where it runs if that change is taken back.
         for old in state.current where old.role.isEngine && holdings[old.name] == nil {

@@ -68,6 +68,20 @@ import Testing
         #expect(after.group(GroupName("decode-0"))?.ranks.map(\.node.name) == ["n5", taken])
     }
 
+    @Test(arguments: [(true, "decode-1"), (false, "prefill-1")])
+    func `a lender that fails its tests gets its nodes back while it runs`(isRunning: Bool, placed: String) throws {
+        let profile = try shape(prefill: (2, 1), decode: (2, 2))
+        var holdings = Holdings(try plan(profile, nodes(6)))
+        for index in [0, 2] { holdings.groups[index].activity = .serving }
+        for index in [1, 3] { holdings.groups[index].isAssigned = false }
+        holdings.groups[3].isRunning = isRunning
+        var candidates = nodes(6)
+        candidates[1] = candidates[1].with(.unusable)
+        let deployment = Deployment(profile: profile, modelPath: "/w", engine: .sglang)
+        let after = Scheduler.schedule(deployment, on: candidates, keeping: holdings)
+        #expect(Set(after.groups.filter(\.role.isEngine).map(\.name.name)) == ["prefill-0", "decode-0", placed])
+    }
+
     @Test func `a role that must end a load also leaves the worst suspect`() throws {
         let profile = try shape(prefill: (4, 1), decode: (1, 2))
         var holdings = Holdings(try plan(profile, nodes(6)))
