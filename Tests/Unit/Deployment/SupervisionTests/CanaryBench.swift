@@ -91,6 +91,8 @@ struct CanaryBench {
 
     private var machines: [ShardID: GroupMachine] = [:]
     private var stopwatch = Stopwatch()
+    /// What the leader has committed. The next one knows nothing else.
+    private var agreed: [GroupName: BadTime] = [:]
     private(set) var decisions: [String: GroupDecision] = [:]
     private var conditions: [GroupName: (condition: Condition, since: Int)] = [:]
     private var open: [(call: CanaryCall, since: Int)] = []
@@ -104,7 +106,10 @@ struct CanaryBench {
     }
 
     /// A new leader begins.
-    mutating func forget() { (canary, analysis, open, machines) = (Canary(), CanaryAnalysis(), [], [:]) }
+    mutating func forget() {
+        (canary, analysis, open, machines) = (Canary(), CanaryAnalysis(), [], [:])
+        for index in engines.indices { engines[index].finding = agreed[engines[index].shard.group]?.finding }
+    }
 
     mutating func set(_ group: String, _ condition: Condition?) {
         conditions[GroupName(group)] = condition.map { ($0, second) }
@@ -198,6 +203,7 @@ struct CanaryBench {
             view, &stopwatch, at: now)
         decisions[shard.group.name] = decision
         engines[index].finding = decision.badTime.finding
+        if decision.badTime.differs(from: agreed[shard.group] ?? BadTime()) { agreed[shard.group] = decision.badTime }
     }
 
     private subscript(shard: ShardID?) -> Condition? {
