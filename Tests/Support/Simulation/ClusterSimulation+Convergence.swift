@@ -54,11 +54,13 @@ extension ClusterSimulation {
         }
     }
 
-    /// A rollout without a trial halts after a failure. The old groups must serve, and the status must call the
-    /// operator, who then restarts the group.
+    /// A rollout without a trial halts after a successor has failed. The old groups must serve, and the status must
+    /// call the operator, who then restarts the group.
     private mutating func resumeHaltedRollout() -> Bool {
         guard let machine: NodeMachine = newestMachine, let group: GroupName = machine.state.groupThatHaltsRollout,
-            serves, machine.status(at: now, wall: wall(of: 0)).rollout?.isHalted == true
+            serves, machine.status(at: now, wall: wall(of: 0)).rollout?.isHalted == true,
+            let old: Instance = machine.state.current(of: group),
+            machine.state.record(of: group).lastFailure.map({ $0.generation > old.generation }) == true
         else { return false }
         askAnyMember(.propose(.restart(group)))
         return true
