@@ -104,8 +104,9 @@ extension ClusterSimulation {
         }
         guard fabric.sharesStore else { return true }
         guard let store = prefill.engine.store, store == decode.engine.store else { return false }
-        // Connected groups keep each other's addresses if an operator stops the owner.
+        // The cluster may have forgotten the stop with its disks.
         if diskLossWatch?.stoppedStore == store { return true }
+        // Connected groups keep each other's addresses if an operator stops the owner.
         return hosts.contains { $0.engines[store] != nil } || newestMachine?.state.isWanted(store.group) == false
     }
 
