@@ -131,16 +131,19 @@ struct AbsenceJudge: Hashable, Sendable {
     private func servingWait(for lost: RankView, since suspected: Instant, _ round: GroupRound) -> Wait {
         let policy = round.policy
         let silentSince = suspected.notBefore(lost.absentSince).notBefore(probe.answeredAt)
-        let resultDue = (probe.askedAt ?? round.now) + MasterProbe.resultLimit(policy)
+        // A leader that runs late may not have asked again since the last answer.
+        let hasNoFailure: Bool = probe.result == nil || !probe.hasFailed
+        let askedAt: Instant? = probe.result == nil ? probe.askedAt : nil
+        let resultDue: Instant = (askedAt ?? round.now) + MasterProbe.resultLimit(policy)
         let endsAt =
             switch probe.result {
             case _ where mayBeBusy: silentSince + round.patienceWithoutProof
             case .refused: silentSince + policy.stableView
-            case .answers, .unreachable: silentSince + round.patience
-            case .starting, .failing, .erring, .idle: silentSince + round.silenceLimit
-            case nil: max(silentSince + round.patience, resultDue)
+            case .unreachable: silentSince + round.patience
+            case .starting, .failing, .erring: silentSince + round.silenceLimit
+            case nil, .answers, .idle: max(silentSince + round.patience, resultDue)
             }
-        return Wait(rank: lost, kind: probe.result == nil ? .probing : .engineSilent, endsAt: endsAt, limit: endsAt)
+        return Wait(rank: lost, kind: hasNoFailure ? .probing : .engineSilent, endsAt: endsAt, limit: endsAt)
     }
 
     /// The waiting time for a generation that is still loading. A loading engine does not answer, so its silence means

@@ -69,6 +69,21 @@ import Testing
         #expect(group.decide(after: stableView).end?.kind == .nodeLost)
     }
 
+    @Test(arguments: [ProbeResult.answers, .idle("HTTP 503")])
+    func `a leader that runs late probes again before it ends a generation`(last: ProbeResult) {
+        var group = GroupDriver.serving()
+        group.lose(0)
+        #expect(group.decide().probesMaster)
+        group.engineAnswers(last)
+        group.now = group.now + stableView * 3
+        group.hostAnswers(0)
+        group.view.load = .zero
+        let decision = group.decide()
+        #expect(decision.end == nil && decision.probesMaster)
+        group.engineAnswers(.refused)
+        #expect(group.decide(after: stableView).end?.kind == .nodeLost)
+    }
+
     @Test func `an absence shorter than the stable view time restarts nothing`() {
         var group = GroupDriver()
         group.set(0, .loading)
