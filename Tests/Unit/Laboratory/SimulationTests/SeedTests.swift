@@ -72,9 +72,9 @@ import Testing
         Self.result(of: try .scenario(seed: seed, drawsSecondGroups: false))
     }
 
-    @Test(arguments: [1714, 4055] as [UInt64])
-    func `seeds that once failed with two groups of each role break no invariant any more`(seed: UInt64) throws {
-        Self.result(of: try .scenario(seed: seed))
+    @Test(arguments: [1714, 4055, 5642, 6159, 6392] as [UInt64])
+    func `seeds that once failed as glm-simulate draws them break no invariant any more`(seed: UInt64) throws {
+        Self.result(of: try SimulationConfiguration.scenario(seed: seed).withDrawnTimes())
     }
 
     @Test(arguments: [360, 515, 597, 670, 1004, 1441, 2277, 2585, 3108, 4882, 9869] as [UInt64])
