@@ -101,12 +101,17 @@ extension ClusterSimulation {
     /// a change needs.
     var restsAsOrdered: Bool {
         guard now > faultsBegin + configuration.faultPeriod + .seconds(60),
-            let machine = newestMachine,
-            let index = indexOfNode[machine.configuration.local]
+            let state = newestMachine?.state
         else { return false }
-        let state = machine.state
         let givenUp = state.groups.filter { $0.isGivenUp && state.isWanted($0.name) }
         guard givenUp.isEmpty else { return !invariants.hasServed(state.deployment) }
+        return awaitsConsent
+    }
+
+    /// Whether the cluster serves, and its status says that a change has halted. An operator has refused downtime.
+    var awaitsConsent: Bool {
+        guard let machine: NodeMachine = newestMachine, let index: Int = indexOfNode[machine.configuration.local]
+        else { return false }
         return invariants.isInterruptionRefused && serves
             && machine.status(at: now, wall: wall(of: index)).rollout?.isHalted ?? false
     }

@@ -98,7 +98,9 @@ extension ClusterSimulation {
         let mustServe = serves && !mayInterrupt ? "after the loss of \(node), which it did not need" : nil
         advance(upTo: Self.stableView * 2, serving: mustServe) { _ in false }
         guard ([wanted.profile] + wanted.fallbacks).contains(where: { $0.leastNodeCount <= left }) else { return }
-        if !advance(upTo: limit - (now - begin), serving: mustServe, until: { $0.hasAdapted }) {
+        // Without that consent, the way back may halt while the changed groups serve.
+        let isOver = { (cluster: Self) in cluster.hasAdapted || before.hasTrial && cluster.awaitsConsent }
+        if !advance(upTo: limit - (now - begin), serving: mustServe, until: isOver) {
             invariants.broken(
                 "\(left) nodes suffice, and the cluster does not serve \(limit) after the loss of "
                     + "\(node): \(missing)")

@@ -72,7 +72,7 @@ import Testing
         Self.result(of: try .scenario(seed: seed, drawsSecondGroups: false))
     }
 
-    @Test(arguments: [1714, 4055, 5642, 6159, 6392] as [UInt64])
+    @Test(arguments: [1714, 4055, 5642, 6159, 6392, 7932] as [UInt64])
     func `seeds that once failed as glm-simulate draws them break no invariant any more`(seed: UInt64) throws {
         Self.result(of: try SimulationConfiguration.scenario(seed: seed).withDrawnTimes())
     }
