@@ -140,7 +140,8 @@ public struct SchedulerInput: Sendable {
         // A successor would wait on an unfit node without end, while other groups could lend it nodes.
         let isUnfit = state.taints(of: node, at: now).contains(where: \.isProof)
         if isUnfit, state.workers.contains(where: \.isRetired) { return .draining }
-        return isRecovering(node) ? .recovering : .avoided
+        // The fallback must see that no engine can start on an unfit node.
+        return isRecovering(node) && !isUnfit ? .recovering : .avoided
     }
 
     /// Whether the plan has an engine on a node. A group that no longer fits counts too. Otherwise one plan would take
