@@ -25,6 +25,8 @@ struct DiskLossWatch {
     var hasFormedNewCluster = false
     /// Whether a node with data then returned and replaced the new cluster.
     var newClusterYielded = false
+    /// Whether a prefill group has met too many decode ranks, because the new cluster could not know its count.
+    var hasLostRankCount: Bool = false
 
     /// The orders of operators.
     struct Orders: Equatable {
@@ -75,6 +77,11 @@ extension ClusterSimulation {
         }
         if let store: ShardID = diskLossWatch?.stoppedStore, diskLossWatch?.hasFormedNewCluster == true {
             repairForgottenStore(of: store.group)
+        }
+        if diskLossWatch?.hasLostRankCount == true,
+            !advance(upTo: configuration.convergenceLimit, until: { $0.doAllPairsTransfer && $0.serves })
+        {
+            invariants.broken("a prefill group stays beyond its limit of decode ranks: \(missing)")
         }
         advance(to: now + configuration.calmEnd)
         checkOrders()

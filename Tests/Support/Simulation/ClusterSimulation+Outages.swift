@@ -99,7 +99,12 @@ extension ClusterSimulation {
         advance(upTo: Self.stableView * 2, serving: mustServe) { _ in false }
         guard ([wanted.profile] + wanted.fallbacks).contains(where: { $0.leastNodeCount <= left }) else { return }
         // Without that consent, the way back may halt while the changed groups serve.
-        let isOver = { (cluster: Self) in cluster.hasAdapted || before.hasTrial && cluster.awaitsConsent }
+        let mayHalt: Bool = before.hasTrial && before.wantedRevision?.strategy.mayInterrupt == false
+        let isOver = { (cluster: Self) in
+            cluster.hasAdapted
+                || mayHalt && cluster.awaitsConsent
+                    && cluster.newestMachine?.state.groups.contains(where: \.isGivenUp) == false
+        }
         if !advance(upTo: limit - (now - begin), serving: mustServe, until: isOver) {
             invariants.broken(
                 "\(left) nodes suffice, and the cluster does not serve \(limit) after the loss of "

@@ -142,6 +142,7 @@ extension ClusterSimulation {
         // The count may be lost with the log, or lack a partner. Then only a test request can find the broken pair.
         if met > fabric.decodeRankLimit, diskLossWatch?.hasFormedNewCluster == true {
             diskLossWatch?.serving[prefill.shard] = nil
+            diskLossWatch?.hasLostRankCount = true
         }
         if met > fabric.decodeRankLimit, diskLossWatch == nil, !prefill.engine.hasUncountedPartner {
             invariants.broken("\(prefill.shard) meets \(met) decode ranks in its life")
