@@ -18,19 +18,11 @@ public enum Scheduler {
     ) -> Plan {
         let profile = deployment.profile
         var plan = Draft(profile, candidates, holdings, recovering: .unusable).plan
-        /// 0 if each role can start, 1 if one has only unfit nodes, and 2 if one has no nodes.
-        func shortage(in plan: Plan) -> Int {
-            guard holdings.missingRoles(in: plan, of: profile).isEmpty else { return 2 }
-            let unfit: [NodeID] = candidates.filter {
-                $0.eligibility == .avoided && $0.penalty >= Candidate.unfitPenalty
-            }.map(\.node)
-            var startable: Plan = plan
-            startable.groups.removeAll { $0.ranks.contains { unfit.contains($0.node) } }
-            return holdings.missingRoles(in: startable, of: profile).isEmpty ? 0 : 1
-        }
-        if candidates.contains(where: { $0.eligibility == .recovering }), shortage(in: plan) > 0 {
+        if candidates.contains(where: { $0.eligibility == .recovering }),
+            !holdings.missingRoles(in: plan, of: profile).isEmpty
+        {
             let second = Draft(profile, candidates, holdings, recovering: .avoided).plan
-            if shortage(in: second) < shortage(in: plan) { plan = second }
+            if holdings.missingRoles(in: second, of: profile).isEmpty { plan = second }
         }
 
         for (index, group) in plan.groups.enumerated() {

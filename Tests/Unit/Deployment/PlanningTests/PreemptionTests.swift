@@ -82,17 +82,6 @@ import Testing
         #expect(Set(after.groups.filter(\.role.isEngine).map(\.name.name)) == ["prefill-0", "decode-0", placed])
     }
 
-    @Test(arguments: [(Candidate.unfitPenalty, "n3"), (1, "n2")])
-    func `a sole group takes a recovering node only in place of an unfit one`(penalty: Int, taken: String) throws {
-        let profile = try shape(prefill: (1, 1), decode: (1, 1))
-        var candidates = nodes(3)
-        candidates[1] = candidates[1].with(.avoided)
-        candidates[1].penalty = penalty
-        candidates[2] = candidates[2].with(.recovering)
-        let after = try plan(profile, candidates, after: plan(profile, nodes(3)))
-        #expect(after.group(GroupName("decode-0"))?.ranks.map(\.node.name) == [taken])
-    }
-
     @Test func `a role that must end a load also leaves the worst suspect`() throws {
         let profile = try shape(prefill: (4, 1), decode: (1, 2))
         var holdings = Holdings(try plan(profile, nodes(6)))
