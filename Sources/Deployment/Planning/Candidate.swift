@@ -12,7 +12,7 @@ public struct Candidate: Hashable, Sendable {
         /// The node keeps or gets a rank only if no eligible node can take it. The launch gate has found errors on it,
         /// or starts have failed because of it.
         case avoided
-        /// The node has just returned from a loss. It keeps or gets a rank only if a role would have no group
+        /// The node has just returned from a loss. It keeps or gets a rank only if a role could start no group
         /// otherwise.
         case recovering
         /// The node keeps a rank only if no eligible node can take it, and gets no new one.
@@ -32,6 +32,8 @@ public struct Candidate: Hashable, Sendable {
     public var penalty = 0
     /// Set if the node is avoided as soon as its engine ends. It counts only for a group that would take the node.
     public var penaltyWhenFree: Int?
+    /// The groups that the launch gate has refused here. A finding for another group may be outdated.
+    public var refusedGroups: [GroupName] = []
     /// False if a router there would demand another API key than the one in force.
     public var mayRoute = true
 

@@ -18,11 +18,18 @@ public enum Scheduler {
     ) -> Plan {
         let profile = deployment.profile
         var plan = Draft(profile, candidates, holdings, recovering: .unusable).plan
-        if candidates.contains(where: { $0.eligibility == .recovering }),
-            !holdings.missingRoles(in: plan, of: profile).isEmpty
-        {
+        /// 0 if each role can start, 1 if the launch gate refuses all groups of one, and 2 if one has no nodes.
+        func shortage(in plan: Plan) -> Int {
+            guard holdings.missingRoles(in: plan, of: profile).isEmpty else { return 2 }
+            var startable: Plan = plan
+            startable.groups.removeAll { group in
+                candidates.contains { $0.refusedGroups.contains(group.name) && group.rank(of: $0.node) != nil }
+            }
+            return holdings.missingRoles(in: startable, of: profile).isEmpty ? 0 : 1
+        }
+        if candidates.contains(where: { $0.eligibility == .recovering }), shortage(in: plan) > 0 {
             let second = Draft(profile, candidates, holdings, recovering: .avoided).plan
-            if holdings.missingRoles(in: second, of: profile).isEmpty { plan = second }
+            if shortage(in: second) < shortage(in: plan) { plan = second }
         }
 
         for (index, group) in plan.groups.enumerated() {

@@ -264,6 +264,21 @@ import WireProtocol
         #expect(try cluster.nodes(of: "prefill-0")[1] == repaired)
     }
 
+    @Test func `a sole group does not wait on an unfit spare for the hold of a returned node`() throws {
+        var cluster = try Cluster(.onePrefill, nodes: 5) {
+            $0.deployment.engine = .sglang
+            $0.deployment.policy.timing.returnHold = .seconds(600)
+        }
+        cluster.settle()
+        let (lost, spare) = (try cluster.nodes(of: "decode-0")[1], cluster.spare)
+        cluster.simulation.hosts[spare].defect = Self.holdsDie
+        cluster.simulation.crashHost(lost)
+        cluster.wait(.seconds(120)) { (try? $0.nodes(of: "decode-0")[1]) == spare }
+        cluster.simulation.boot(lost)
+        cluster.wait(.seconds(120)) { (try? $0.nodes(of: "decode-0")[1]) == lost }
+        cluster.wait { (try? $0.group("decode-0", by: spare).state) == .ready }
+    }
+
     @Test func `a rank moves from the only node that lacks the weights to a spare`() throws {
         var cluster = try Cluster(.onePrefill, nodes: 5) { $0.deployment.engine = .sglang }
         cluster.settle()

@@ -56,6 +56,7 @@ public struct SchedulerInput: Sendable {
             }
             candidate.isSecondChoice = taints.contains(where: \.isRisk)
             candidate.penalty = taints.contains(where: \.isProof) ? Candidate.unfitPenalty : penalty
+            candidate.refusedGroups = taints.compactMap(\.refusedGroup)
             return candidate
         }
     }
