@@ -57,10 +57,9 @@ extension ClusterSimulation {
     /// A rollout without a trial halts after a successor has failed. The old groups must serve, and the status must
     /// call the operator, who then restarts the group.
     private mutating func resumeHaltedRollout() -> Bool {
-        guard let machine: NodeMachine = newestMachine, let group: GroupName = machine.state.groupThatHaltsRollout,
-            serves, machine.status(at: now, wall: wall(of: 0)).rollout?.isHalted == true,
-            let old: Instance = machine.state.current(of: group),
-            machine.state.record(of: group).lastFailure.map({ $0.generation > old.generation }) == true
+        guard haltWhileServing != nil, let state: ReplicatedState = newestMachine?.state,
+            let group: GroupName = state.groupThatHaltsRollout, let old: Instance = state.current(of: group),
+            state.record(of: group).lastFailure.map({ $0.generation > old.generation }) == true
         else { return false }
         askAnyMember(.propose(.restart(group)))
         return true
@@ -105,15 +104,22 @@ extension ClusterSimulation {
         else { return false }
         let givenUp = state.groups.filter { $0.isGivenUp && state.isWanted($0.name) }
         guard givenUp.isEmpty else { return !invariants.hasServed(state.deployment) }
-        return awaitsConsent
+        return invariants.isInterruptionRefused && haltWhileServing != nil
     }
 
-    /// Whether the cluster serves, and its status says that a change has halted. An operator has refused downtime.
+    /// Whether the cluster serves, and its status asks for the downtime that an operator has refused.
     var awaitsConsent: Bool {
-        guard let machine: NodeMachine = newestMachine, let index: Int = indexOfNode[machine.configuration.local]
-        else { return false }
-        return invariants.isInterruptionRefused && serves
-            && machine.status(at: now, wall: wall(of: index)).rollout?.isHalted ?? false
+        invariants.isInterruptionRefused && haltWhileServing?.contains("only with an interruption") == true
+    }
+
+    /// Why a change has halted, in the words of the status. Nil if none has, or if the cluster does not serve.
+    private var haltWhileServing: String? {
+        guard serves, let machine: NodeMachine = newestMachine,
+            let index: Int = indexOfNode[machine.configuration.local],
+            let rollout: ClusterStatus.Rollout = machine.status(at: now, wall: wall(of: index)).rollout,
+            rollout.isHalted
+        else { return nil }
+        return rollout.waits
     }
 
     /// Whether all nodes know the same leader and report that everything wanted serves, and whether that is true.

@@ -100,12 +100,8 @@ extension ClusterSimulation {
         guard ([wanted.profile] + wanted.fallbacks).contains(where: { $0.leastNodeCount <= left }) else { return }
         // Without that consent, the way back may halt while the changed groups serve.
         let mayHalt: Bool = before.hasTrial && before.wantedRevision?.strategy.mayInterrupt == false
-        let isOver = { (cluster: Self) in
-            cluster.hasAdapted
-                || mayHalt && cluster.awaitsConsent
-                    && cluster.newestMachine?.state.groups.contains(where: \.isGivenUp) == false
-        }
-        if !advance(upTo: limit - (now - begin), serving: mustServe, until: isOver) {
+        let hasAdaptedInTime: Bool = advance(upTo: limit - (now - begin), serving: mustServe) { $0.hasAdapted }
+        if !hasAdaptedInTime, !(mayHalt && awaitsConsent && doAllPairsTransfer) {
             invariants.broken(
                 "\(left) nodes suffice, and the cluster does not serve \(limit) after the loss of "
                     + "\(node): \(missing)")
