@@ -108,13 +108,16 @@ public struct Taint: Codable, Hashable, Sendable {
     /// Whether a group had better borrow nodes, or fall back, than start on the node.
     var isAvoided: Bool { isSuspicion || hasSeriousFinding }
 
-    /// The engine group that the launch gate has refused on the node.
-    var refusedGroup: GroupName? {
-        if case .gate(let group, _, .error) = cause, group.role?.isEngine == true { group } else { nil }
+    /// Whether it is known that no engine can start on the node.
+    var isProof: Bool {
+        if case .gate(let group, _, .error) = cause { return group.role?.isEngine ?? false }
+        return hasSeriousFinding
     }
 
-    /// Whether it is known that no engine can start on the node.
-    var isProof: Bool { refusedGroup != nil || hasSeriousFinding }
+    /// Whether the proof holds for this group. The finding for another group may be outdated.
+    func refuses(_ group: GroupName) -> Bool {
+        if case .gate(group, _, .error) = cause { true } else { hasSeriousFinding }
+    }
 
     /// Whether the taint only makes a group prefer a free node. No group borrows or falls back for it.
     var isRisk: Bool {

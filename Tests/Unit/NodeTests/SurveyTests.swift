@@ -175,6 +175,48 @@ extension Cluster {
         #expect(try cluster.nodes(of: "decode-0").contains(spare) && cluster.processes(outside: "decode-0") == others)
     }
 
+    /// A cluster that serves. One of its two spares has just returned from a loss.
+    private func withRecoveringSpare() throws -> (cluster: Cluster, recovering: Int, other: Int) {
+        var cluster = try Cluster(.onePrefill, nodes: 6) {
+            $0.hasFallback = true
+            $0.deployment.engine = .sglang
+            $0.deployment.policy.timing.returnHold = .seconds(1200)
+        }
+        cluster.settle()
+        let lost = try cluster.nodes(of: "decode-0")[1]
+        cluster.simulation.crashHost(lost)
+        cluster.wait(.seconds(120)) { (try? $0.nodes(of: "decode-0")[1]) != lost }
+        cluster.simulation.boot(lost)
+        cluster.settle()
+        let busy = cluster.processes.map(\.node)
+        return (cluster, lost, try #require(cluster.indices.first { $0 != lost && !busy.contains(cluster.name($0)) }))
+    }
+
+    private func drainDecodeNode(_ cluster: inout Cluster) throws -> Bool {
+        let drained = NodeID(cluster.name(try cluster.nodes(of: "decode-0")[1]))
+        cluster.simulation.invariants.drains(drained)
+        return try cluster.ask(0, .propose(.cordon(drained, .drain))).isAccepted
+    }
+
+    @Test func `no fallback begins for an unfit spare while a returned node is free`() throws {
+        var (cluster, recovering, unfit) = try withRecoveringSpare()
+        try cluster.survey(unfit, otherHCCL)
+        #expect(try cluster.taints(of: unfit) == [.unfit])
+        let before = try cluster.machine(0).state.revision
+        cluster.simulation.crashHost(try cluster.nodes(of: "decode-0")[1])
+        cluster.wait(.seconds(120)) { (try? $0.nodes(of: "decode-0").last) == recovering }
+        #expect(try cluster.machine(0).state.revision == before)
+    }
+
+    @Test func `a drain whose spare fails the gate does not end the sole group for a returned node`() throws {
+        var (cluster, _, spare) = try withRecoveringSpare()
+        cluster.simulation.hosts[spare].defect = LaunchGateTests.holdsDie
+        let running = cluster.processes
+        #expect(try drainDecodeNode(&cluster))
+        cluster.pass(.seconds(60))
+        #expect(cluster.processes == running)
+    }
+
     @Test func `a useless spare does not delay the fallback`() throws {
         var cluster = try serving(nodes: 5, hasFallback: true)
         try cluster.survey(4, otherHCCL)

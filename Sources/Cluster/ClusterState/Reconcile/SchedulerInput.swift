@@ -37,6 +37,7 @@ public struct SchedulerInput: Sendable {
         let orphaned = orphanedNodes
         let suspicion = state.suspicion(at: now)
         let leaving = state.formerLayout.filter(\.role.isEngine).flatMap(\.nodes)
+        let down: [GroupName] = state.taints.contains(where: \.isProof) ? enginesThatAreDown : []
         return members.map { member in
             var known = eligibility(of: member.node)
             let isOpen = [.eligible, .avoided, .recovering].contains(known)
@@ -56,9 +57,13 @@ public struct SchedulerInput: Sendable {
             }
             candidate.isSecondChoice = taints.contains(where: \.isRisk)
             candidate.penalty = taints.contains(where: \.isProof) ? Candidate.unfitPenalty : penalty
-            candidate.refusedGroups = taints.compactMap(\.refusedGroup)
+            candidate.refusedGroups = down.filter { group in taints.contains { $0.refuses(group) } }
             return candidate
         }
+    }
+
+    private var enginesThatAreDown: [GroupName] {
+        (state.plan?.wanted ?? []).filter { $0.role.isEngine && state.current(of: $0.name) == nil }.map(\.name)
     }
 
     /// A router reads the key only at its start. So it stays while `apply` gives its node the next key.
