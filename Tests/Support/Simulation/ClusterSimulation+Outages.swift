@@ -101,7 +101,8 @@ extension ClusterSimulation {
         // Without that consent, the way back may halt while the changed groups serve.
         let mayHalt: Bool = before.hasTrial && before.wantedRevision?.strategy.mayInterrupt == false
         let hasAdaptedInTime: Bool = advance(upTo: limit - (now - begin), serving: mustServe) { $0.hasAdapted }
-        if !hasAdaptedInTime, !(mayHalt && awaitsConsent && doAllPairsTransfer) {
+        let hasGivenUp: Bool = newestMachine?.state.groups.contains(where: \.isGivenUp) ?? true
+        if !hasAdaptedInTime, !(mayHalt && awaitsConsent && doAllPairsTransfer && !hasGivenUp) {
             invariants.broken(
                 "\(left) nodes suffice, and the cluster does not serve \(limit) after the loss of "
                     + "\(node): \(missing)")

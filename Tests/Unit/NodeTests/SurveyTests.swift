@@ -217,6 +217,15 @@ extension Cluster {
         #expect(cluster.processes == running)
     }
 
+    @Test func `a drain is refused if the only spare is useless, also with consent to downtime`() throws {
+        var cluster = try serving(nodes: 5)
+        try cluster.survey(4, otherHCCL)
+        let running = cluster.processes
+        #expect(try !drainDecodeNode(&cluster))
+        cluster.pass(.seconds(20))
+        #expect(cluster.processes == running)
+    }
+
     @Test func `a useless spare does not delay the fallback`() throws {
         var cluster = try serving(nodes: 5, hasFallback: true)
         try cluster.survey(4, otherHCCL)

@@ -11,7 +11,7 @@ extension Succession {
     private enum Way: Equatable {
         /// These instances retire now.
         case step([Retirement])
-        /// The role would have no nodes, even if the instance ended first.
+        /// The role would have no nodes that can start it, even if the instance ended first.
         case needsSpare
         /// No request is answered while the successor loads.
         case interruption
@@ -65,7 +65,18 @@ extension Succession {
         if roomBeside == .free { return .step(beside) }
         if hasPeer(old) { return .step(endFirst) }
         if roomBeside == .borrowed { return .step(beside) }
-        return plan(after: endFirst).has(old.role) ? .interruption : .needsSpare
+        // A new deployment may make a node fit, and the gate examines all its groups before the first one ends.
+        let isChange: Bool = next.replacement.reason == .deploymentChanged
+        let canStart: Bool = plan(after: endFirst).groups.contains { group in
+            group.role == old.role && (isChange || !needsUnfitNode(group, besides: old))
+        }
+        return canStart ? .interruption : .needsSpare
+    }
+
+    private func needsUnfitNode(_ group: Assignment, besides old: Instance) -> Bool {
+        group.nodes.contains { node in
+            !old.has(node) && state.taints(of: node, at: stamp.time).contains { $0.refuses(group.name) }
+        }
     }
 
     /// Whether another instance of the role answers if this one gets no more requests.
