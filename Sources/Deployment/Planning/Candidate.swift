@@ -32,7 +32,7 @@ public struct Candidate: Hashable, Sendable {
     public var penalty = 0
     /// Set if the node is avoided as soon as its engine ends. It counts only for a group that would take the node.
     public var penaltyWhenFree: Int?
-    /// The engine groups that do not run, and that the launch gate is known to refuse here.
+    /// The engine groups that do not run, and for which the node is known to be unfit.
     public var refusedGroups: [GroupName] = []
     /// False if a router there would demand another API key than the one in force.
     public var mayRoute = true

@@ -226,6 +226,23 @@ extension Cluster {
         #expect(cluster.processes == running)
     }
 
+    @Test(arguments: [4, 5])
+    func `the owner of a shared store is not drained without a fit spare`(nodes: Int) throws {
+        var cluster = try Cluster(.onePrefill, nodes: nodes) {
+            $0.deployment.engine = .sglang
+            $0.memfabric = "1.0.8"
+        }
+        cluster.settle()
+        if nodes == 5 { try cluster.survey(4, otherHCCL) }
+        #expect(try cluster.machine(0).state.sharesStore)
+        let running = cluster.processes
+        let drained = NodeID(cluster.name(try cluster.nodes(of: "prefill-0")[1]))
+        cluster.simulation.invariants.drains(drained)
+        #expect(try !cluster.ask(0, .propose(.cordon(drained, .drain))).isAccepted)
+        cluster.pass(.seconds(20))
+        #expect(cluster.processes == running)
+    }
+
     @Test func `a useless spare does not delay the fallback`() throws {
         var cluster = try serving(nodes: 5, hasFallback: true)
         try cluster.survey(4, otherHCCL)

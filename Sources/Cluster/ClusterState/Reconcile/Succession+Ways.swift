@@ -65,17 +65,19 @@ extension Succession {
         if roomBeside == .free { return .step(beside) }
         if hasPeer(old) { return .step(endFirst) }
         if roomBeside == .borrowed { return .step(beside) }
-        // A new deployment may make a node fit, and the gate examines all its groups before the first one ends.
-        let isChange: Bool = next.replacement.reason == .deploymentChanged
-        let canStart: Bool = plan(after: endFirst).groups.contains { group in
-            group.role == old.role && (isChange || !needsUnfitNode(group, besides: old))
-        }
-        return canStart ? .interruption : .needsSpare
+        return lacksSpare(next) ? .needsSpare : .interruption
     }
 
-    private func needsUnfitNode(_ group: Assignment, besides old: Instance) -> Bool {
-        group.nodes.contains { node in
-            !old.has(node) && state.taints(of: node, at: stamp.time).contains { $0.refuses(group.name) }
+    /// Whether no group of the role could start, even if the instance ended first.
+    func lacksSpare(_ next: Outdated) -> Bool {
+        let old: Instance = next.instance
+        let planned: Plan = plan(after: [Retirement(next, keepsTraffic: false)])
+        // A new deployment may make a node fit, and the gate examines all its groups before the first one ends.
+        guard next.replacement.reason != .deploymentChanged else { return !planned.has(old.role) }
+        return planned.groups.filter { $0.role == old.role }.allSatisfy { group in
+            group.nodes.contains { node in
+                !old.has(node) && state.taints(of: node, at: stamp.time).contains { $0.refuses(group.name) }
+            }
         }
     }
 
