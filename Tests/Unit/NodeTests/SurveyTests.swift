@@ -243,6 +243,22 @@ extension Cluster {
         #expect(cluster.processes == running)
     }
 
+    @Test(arguments: ["1.0.8", "1.3.0"], [4, 5])
+    func `a forced drain frees its node without a fit spare`(memfabric: String, nodes: Int) throws {
+        var cluster = try Cluster(.onePrefill, nodes: nodes) {
+            $0.deployment.engine = .sglang
+            $0.memfabric = memfabric
+        }
+        cluster.settle()
+        if nodes == 5 { try cluster.survey(4, otherHCCL) }
+        let index = try cluster.nodes(of: "prefill-0")[1]
+        let drained = NodeID(cluster.name(index))
+        #expect(!cluster.simulation.hosts[index].engines.isEmpty)
+        cluster.simulation.invariants.drains(drained)
+        #expect(try cluster.ask(0, .propose(.cordon(drained, .force))).isAccepted)
+        cluster.wait(.seconds(60)) { $0.simulation.hosts[index].engines.isEmpty }
+    }
+
     @Test func `a useless spare does not delay the fallback`() throws {
         var cluster = try serving(nodes: 5, hasFallback: true)
         try cluster.survey(4, otherHCCL)
