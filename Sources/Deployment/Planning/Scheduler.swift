@@ -18,7 +18,7 @@ public enum Scheduler {
     ) -> Plan {
         let profile = deployment.profile
         var plan = Draft(profile, candidates, holdings, recovering: .unusable).plan
-        /// 0 if each role can start, 1 if the launch gate refuses all groups of one, and 2 if one has no nodes.
+        /// 0 if each role can start, 1 if all groups of one are down on unfit nodes, and 2 if one has no nodes.
         func shortage(in plan: Plan) -> Int {
             guard holdings.missingRoles(in: plan, of: profile).isEmpty else { return 2 }
             var startable: Plan = plan

@@ -124,7 +124,7 @@ struct Succession: Rules {
     private func withoutObstacle(_ outdated: [Outdated], _ held: inout Held) -> [Outdated] {
         let candidates = outdated.filter { held[$0.instance.name] == nil }
         for (old, _) in candidates { held[old.name] = rollout.obstacle(toReplacing: old) }
-        // The owner of a shared store does not come to `way(toReplace:)`, which holds the other groups without a spare.
+        // An instance that restarts all groups skips `way(toReplace:)`, so its drain waits for a spare here.
         for next in candidates where held[next.instance.name] == nil && restartsAll(next.instance) {
             if case .drained = next.replacement.reason, lacksSpare(next) { held[next.instance.name] = .spare }
         }
